@@ -24,6 +24,7 @@ import (
 	"github.com/dohle-io/dohle/controller"
 	"github.com/dohle-io/dohle/controller/quorum"
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/coordinator/transaction"
 	"github.com/dohle-io/dohle/internal/loggers"
 	"github.com/dohle-io/dohle/metadata"
@@ -73,6 +74,7 @@ type Broker struct {
 	followers           *follower.Manager
 	groups              *group.Coordinator
 	transactions        *transaction.Coordinator
+	shareState          *sharestate.Router
 	coordinators        []*internalTopic // both
 	producerIDs         *api.IDBlocks
 	clientServer        *server.Server

@@ -84,8 +84,9 @@ func (t *internalTopic) watch(ctx context.Context) error {
 	}
 }
 
-// openCoordinators creates the coordinators of groups and transactions.
+// openCoordinators creates the coordinators of share state, groups and transactions.
 func (b *Broker) openCoordinators(life int64, codecs *compress.Codecs) {
+	b.openShareState(codecs)
 	// Requests cause many of these lines, so their number is limited to five a second for each level.
 	quiet := zerolog.LevelSampler{InfoSampler: &zerolog.BurstSampler{Burst: 50, Period: 10 * time.Second}, WarnSampler: &zerolog.BurstSampler{Burst: 50, Period: 10 * time.Second}}
 	b.producerIDs = api.NewIDBlocks(b.cfg.NodeID(), b.o.FirstProducerID, b.brokerEpoch, b.channel.Send)
@@ -100,7 +101,11 @@ func (b *Broker) openCoordinators(life int64, codecs *compress.Codecs) {
 	topic := func(name string, c topicCoordinator) *internalTopic {
 		return &internalTopic{topicCoordinator: c, name: name, node: b.cfg.NodeID(), replicas: b.replicas, wake: replica.NewWake()}
 	}
-	b.coordinators = []*internalTopic{topic(protocol.ConsumerOffsetsTopic, b.groups), topic(protocol.TransactionStateTopic, b.transactions)}
+	b.coordinators = []*internalTopic{
+		topic(protocol.ShareGroupStateTopic, b.shareState.Local), // first: it must know every topic that groups ask it about
+		topic(protocol.ConsumerOffsetsTopic, b.groups),
+		topic(protocol.TransactionStateTopic, b.transactions),
+	}
 }
 
 // Groups is this node's group coordinator; nil without the broker role.

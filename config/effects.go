@@ -234,10 +234,17 @@ var effects = map[string]string{
 	"AddPartitionsToTxnRetryBackoffMaxMs":                  "Longest time to try to verify a transaction.",
 
 	// share groups
-	"ShareCoordinatorStateTopicNumPartitions":     "Partitions of the share state topic.",
-	"ShareCoordinatorStateTopicReplicationFactor": "Replicas of the share state topic.",
-	"ShareCoordinatorStateTopicMinISR":            "min.insync.replicas of the share state topic.",
-	"ShareCoordinatorStateTopicSegmentBytes":      "Segment size of the share state topic.",
+	"ShareCoordinatorStateTopicNumPartitions":          "Partitions of the share state topic.",
+	"ShareCoordinatorStateTopicReplicationFactor":      "Replicas of the share state topic.",
+	"ShareCoordinatorStateTopicMinISR":                 "min.insync.replicas of the share state topic.",
+	"ShareCoordinatorStateTopicSegmentBytes":           "Segment size of the share state topic.",
+	"ShareCoordinatorStateTopicCompressionCodec":       "Compression of the share state topic.",
+	"ShareCoordinatorStateTopicPruneIntervalMs":        "Time between deletions of replaced records in the share state topic.",
+	"ShareCoordinatorColdPartitionSnapshotIntervalMs":  "A snapshot of this age is written again, so that the records after it can be deleted.",
+	"ShareCoordinatorSnapshotUpdateRecordsPerSnapshot": "Updates of a share partition's state between two snapshots of it.",
+	"ShareCoordinatorLoadBufferSize":                   "Bytes read at a time when the share state is loaded.",
+	"ShareCoordinatorThreads":                          "Partitions of the share state topic that are loaded at the same time.",
+	"ShareCoordinatorWriteTimeoutMs":                   "How long a change of the share state waits for the replicas.",
 
 	// quotas
 	"QuotaWindowNum":                                "Windows over which a client's rate is measured.",

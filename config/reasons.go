@@ -46,7 +46,7 @@ var reasons = []struct{ pattern, text string }{
 	{"num.network.threads", "Every connection has a goroutine, which reads and writes."},
 	{"queued.max.requests", "Requests do not queue; queued.max.request.bytes limits them."},
 	{"*.append.linger.ms", "What arrives during a write is written together with the next one, without a pause."},
-	{"group.coordinator.cached.buffer.max.bytes", "Coordinators keep no buffers."},
+	{"*.coordinator.cached.buffer.max.bytes", "Coordinators keep no buffers."},
 
 	// decided otherwise
 	{"controller.performance.*", "The controller does not log how long its work takes."},

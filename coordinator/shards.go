@@ -166,19 +166,44 @@ func (s *Shards[M]) Leads(partition, epoch int32) bool {
 // Result gives. On an error it returns what refuse makes of the code: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS,
 // COORDINATOR_NOT_AVAILABLE, or the error of the append. When ctx ends the caller stops waiting; the decision stays.
 func (s *Shards[M]) Ask(ctx context.Context, partition int32, refuse func(*kerr.Error) kmsg.Response, decide func(M, Turn) Result) kmsg.Response {
+	return s.Begin(partition, refuse, decide).Wait(ctx)
+}
+
+// Pending is a request that has been decided, and whose response may not be there yet.
+type Pending[M Machine] struct {
+	shard    *shard[M] // nil = the response was there at once
+	waiting  *waiting
+	deadline time.Time // for the commit; zero = none
+}
+
+// Begin is Ask without the waiting, so that the records of several requests are replicated at the same time. The caller
+// must call Wait.
+func (s *Shards[M]) Begin(partition int32, refuse func(*kerr.Error) kmsg.Response, decide func(M, Turn) Result) Pending[M] {
 	s.mu.Lock()
 	sh := s.shards[partition]
 	s.mu.Unlock()
-	if sh == nil {
-		return refuse(kerr.NotCoordinator)
-	}
 	w := &waiting{token: Token(s.tokens.Add(1)), refuse: refuse}
-	if !sh.ask(w, decide) {
+	p := Pending[M]{waiting: w}
+	if sh == nil {
+		w.response = refuse(kerr.NotCoordinator)
+	} else if sh.ask(w, decide) {
+		p.shard = sh
+		if w.undecided.Load() == 0 && s.o.CommitTimeout > 0 { // the records are written but not yet committed
+			p.deadline = s.o.Clocks.Real.Now().Add(s.o.CommitTimeout)
+		}
+	}
+	return p
+}
+
+// Wait returns the response, as Ask does.
+func (p Pending[M]) Wait(ctx context.Context) kmsg.Response {
+	sh, w := p.shard, p.waiting
+	if sh == nil {
 		return w.response
 	}
 	var expired <-chan time.Time
-	if w.undecided.Load() == 0 && s.o.CommitTimeout > 0 { // the records are written but not yet committed
-		t := s.o.Clocks.Real.NewTimer(s.o.CommitTimeout)
+	if wall := sh.all.o.Clocks.Real; !p.deadline.IsZero() {
+		t := wall.NewTimer(p.deadline.Sub(wall.Now()))
 		defer t.Stop()
 		expired = t.C()
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/dohle-io/dohle/broker/server"
 	"github.com/dohle-io/dohle/broker/telemetry"
 	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/internal/loggers"
 	"github.com/dohle-io/dohle/metadata"
@@ -53,6 +54,7 @@ func pictured(t testing.TB, props map[string]string, more ...metadata.Record) *D
 	}
 	h := &Handlers{NodeID: 1, ClusterID: "the-cluster", Config: file, Images: NewImages(), Loggers: loggers.New(zerolog.Nop().Level(zerolog.InfoLevel)), Quorum: stubQuorum{}, Groups: leaderless(file), Transactions: noneCoordinated(file),
 		Rand: NewSharedRand(rand.New(rand.NewPCG(1, 2))), Telemetry: telemetry.NewReceiver(clock.Machine, compress.NewCodecs(), 1<<20),
+		ShareCoordinator:  sharestate.New(sharestate.Options{Config: file, Clocks: clock.System()}),
 		CheckCertificates: func(config.View, []string) error { return nil }}
 	h.Images.Publish(imageOf(t, append(records, more...)...))
 	return NewDispatcher(Table, h)

@@ -1,14 +1,12 @@
 package api
 
 import (
-	"strconv"
-	"strings"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/broker/server"
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -19,7 +17,7 @@ import (
 // Errors:    COORDINATOR_NOT_AVAILABLE, INVALID_REQUEST
 // Needs:     DESCRIBE on GROUP or TRANSACTIONAL_ID, CLUSTER_ACTION on CLUSTER for share keys
 // Differs from Kafka: the topic that is created on demand is waited for for a moment, where Kafka answers
-// COORDINATOR_NOT_AVAILABLE first; share keys have no coordinator, and get that answer always.
+// COORDINATOR_NOT_AVAILABLE first.
 var findCoordinator = defineTable(0, 6, OnBroker, (*Dispatcher).findCoordinator)
 
 // Kinds of keys.
@@ -87,10 +85,12 @@ func (f *finder) find(version int16, kind int8, key string) kmsg.FindCoordinator
 		}
 		f.leader(protocol.TransactionStateTopic, f.d.h.Transactions.PartitionFor(key), &out)
 	case coordinatorShare:
-		out.ErrorCode = kerr.CoordinatorNotAvailable.Code
-		if version < 6 || !validShareKey(key) {
+		k, ok := sharestate.ParseKey(key)
+		if version < 6 || !ok {
 			out.ErrorCode = kerr.InvalidRequest.Code
+			return out
 		}
+		f.leader(protocol.ShareGroupStateTopic, f.d.h.ShareCoordinator.PartitionFor(k), &out)
 	default:
 		out.ErrorCode, out.ErrorMessage = kerr.InvalidRequest.Code, protocol.MessageOf(kerr.InvalidRequest)
 	}
@@ -120,21 +120,4 @@ func (f *finder) leader(topic string, partition int32, out *kmsg.FindCoordinator
 	if e, ok := b.Endpoint(f.c.Listener); ok {
 		out.ErrorCode, out.NodeID, out.Host, out.Port = 0, b.ID, e.Host, int32(e.Port)
 	}
-}
-
-// validShareKey checks "group:topic id:partition"; the group may contain colons.
-func validShareKey(key string) bool {
-	parts := strings.Split(key, ":")
-	if len(parts) < 3 {
-		return false
-	}
-	n := len(parts)
-	if strings.TrimSpace(strings.Join(parts[:n-2], ":")) == "" {
-		return false
-	}
-	if _, err := protocol.ParseUUID(parts[n-2]); err != nil {
-		return false
-	}
-	_, err := strconv.ParseInt(parts[n-1], 10, 32)
-	return err == nil
 }

@@ -83,6 +83,9 @@ func (d *Dispatcher) createAndWait(c, by *server.Ctx, missing []string, img *met
 	return img
 }
 
+// CreateInternalTopic requests the creation of a coordinator's topic, and does not wait for it.
+func (d *Dispatcher) CreateInternalTopic(name string) { d.creations.add(nil, []string{name}) }
+
 // add adds names that are not being created yet. It reports whether Run runs.
 func (a *autoCreate) add(by *server.Ctx, names []string) bool {
 	a.mu.Lock()
@@ -161,6 +164,8 @@ func replicationKey(topic string) string {
 		return config.OffsetsTopicReplicationFactor.Name()
 	case protocol.TransactionStateTopic:
 		return config.TransactionStateLogReplicationFactor.Name()
+	case protocol.ShareGroupStateTopic:
+		return config.ShareCoordinatorStateTopicReplicationFactor.Name()
 	}
 	return config.DefaultReplicationFactor.Name()
 }

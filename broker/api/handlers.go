@@ -16,6 +16,7 @@ import (
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/controller"
 	"github.com/dohle-io/dohle/controller/quorum"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/coordinator/transaction"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/internal/loggers"
@@ -52,6 +53,8 @@ type Handlers struct {
 
 	Transactions *transaction.Coordinator
 	Verifier     produce.Transactions // asks the coordinator of any transaction
+
+	ShareCoordinator *sharestate.Coordinator
 
 	Telemetry          *telemetry.Receiver // what clients push
 	ShowsClientMetrics bool                // and somebody may read

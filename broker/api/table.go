@@ -89,6 +89,11 @@ var Table = []API{
 	addRaftVoter,                // 80
 	removeRaftVoter,             // 81
 	updateRaftVoter,             // 82
+	initializeShareGroupState,   // 83
+	readShareGroupState,         // 84
+	writeShareGroupState,        // 85
+	deleteShareGroupState,       // 86
+	readShareGroupStateSummary,  // 87
 	unregisterController,        // 94
 }
 

@@ -93,6 +93,7 @@ type Client struct {
 
 	mu    sync.Mutex
 	links map[linkKey]*link
+	busy  map[linkKey]int // requests in the lanes to share coordinators
 	wires sync.WaitGroup
 }
 
@@ -105,12 +106,17 @@ type linkKey struct {
 type lane uint8
 
 const (
-	laneDefault   lane = iota
-	laneFetch          // Fetch, FetchSnapshot: parked by the other side
-	laneHeartbeat      // BrokerRegistration, BrokerHeartbeat: the controller ties a session to their connection
-	laneEnvelope       // forwarded requests: wait for a commit
-	laneMarkers        // WriteTxnMarkers: waits for replicas
+	laneDefault    lane = iota
+	laneFetch           // Fetch, FetchSnapshot: parked by the other side
+	laneHeartbeat       // BrokerRegistration, BrokerHeartbeat: the controller ties a session to their connection
+	laneEnvelope        // forwarded requests: wait for a commit
+	laneMarkers         // WriteTxnMarkers: waits for replicas
+	laneShareState      // requests to a share coordinator: wait for replicas; the first of shareStateLanes
 )
+
+// shareStateLanes is how many requests a share coordinator can work on for this node. A broker handles the requests of one
+// connection in turn, so with one lane every acknowledgement would wait until the one before is replicated.
+const shareStateLanes = 32
 
 func laneOf(key int16) lane {
 	switch key {
@@ -122,6 +128,8 @@ func laneOf(key int16) lane {
 		return laneEnvelope
 	case 27:
 		return laneMarkers
+	case 83, 84, 85, 86, 87:
+		return laneShareState
 	}
 	return laneDefault
 }
@@ -129,7 +137,7 @@ func laneOf(key int16) lane {
 // New returns a client without connections.
 func New(o Options) *Client {
 	o.defaults()
-	c := &Client{o: o, links: map[linkKey]*link{}}
+	c := &Client{o: o, links: map[linkKey]*link{}, busy: map[linkKey]int{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -163,11 +171,36 @@ func (c *Client) Borrow(ctx context.Context, addr string, req kmsg.Request) (res
 }
 
 func (c *Client) send(ctx context.Context, addr string, req kmsg.Request) result {
-	w, err := c.connect(ctx, addr, laneOf(req.Key()))
+	in := laneOf(req.Key())
+	if in == laneShareState {
+		in = c.occupy(addr)
+		defer c.vacate(linkKey{addr, in})
+	}
+	w, err := c.connect(ctx, addr, in)
 	if err != nil {
 		return result{err: err}
 	}
 	return w.roundTrip(ctx, req)
+}
+
+// occupy returns the first of the least busy lanes to a share coordinator, and counts a request in it until vacate.
+func (c *Client) occupy(addr string) lane {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	best := linkKey{addr, laneShareState}
+	for k := best; k.lane < laneShareState+shareStateLanes && c.busy[best] > 0; k.lane++ {
+		if c.busy[k] < c.busy[best] {
+			best = k
+		}
+	}
+	c.busy[best]++
+	return best.lane
+}
+
+func (c *Client) vacate(k linkKey) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.busy[k]--
 }
 
 // Disconnect drops the connections to addr; the next Send dials.

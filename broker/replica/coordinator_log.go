@@ -106,3 +106,16 @@ func (l *CoordinatorLog) Await(offset int64) {
 		l.moved()
 	}
 }
+
+// Prune deletes the records below an offset, which later records of a coordinator have replaced. It makes those durable
+// first, so that a power cut can't take both.
+func (p *Partition) Prune(offset int64) error {
+	if err := p.check(p.state.Load(), -1, true); err != nil || offset <= p.LogStart() {
+		return err
+	}
+	if err := p.flush(p.Offset(LogEnd)); err != nil {
+		return err
+	}
+	_, err := p.DeleteRecords(offset)
+	return err
+}

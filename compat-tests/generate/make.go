@@ -252,6 +252,9 @@ func (m *maker) fixed(path string, version int16) (any, bool) {
 	if v, fixed := m.group(path, version); fixed {
 		return v, true
 	}
+	if v, fixed := m.shareState(path); fixed {
+		return v, true
+	}
 	switch path {
 	case "Fetch.MaxWaitMs":
 		return pick(m, 0, 1), true
@@ -292,8 +295,8 @@ func (m *maker) fixed(path string, version int16) (any, bool) {
 				map[string]any{"Name": "nope", "TopicId": unknownID}, map[string]any{"Name": nil}))
 		}
 		return list, true
-	case "FindCoordinator.KeyType": // K2: no transactions, no share groups
-		return pick(m, 0, 0, 0, 3, -1), true
+	case "FindCoordinator.KeyType": // not 1: the topic of transactions would be created
+		return pick(m, 0, 0, 0, 2, 3, -1), true
 	case "OffsetFetch.Groups.MemberId": // A17
 		return pick(m, words...), true
 	case "UnregisterBroker.BrokerId":

@@ -35,6 +35,9 @@ func Run(report *oracle.Report, rules *oracle.Rules, a, b *oracle.Side, n int, s
 		return err
 	}
 	defer p.close()
+	if err := p.awaitShareCoordinators(apis); err != nil {
+		return err
+	}
 	m := &maker{r: rand.New(rand.NewPCG(seed, 9)), uid: uid}
 	different := 0
 	for i := range n {

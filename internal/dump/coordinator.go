@@ -36,6 +36,8 @@ func CoordinatorRecord(topic string, k, v []byte) (key, payload []byte) {
 		key, payload, _ = known.group(k, v)
 	case protocol.TransactionStateTopic:
 		key, payload, _ = known.transaction(k, v)
+	case protocol.ShareGroupStateTopic:
+		key, payload, _ = known.share(k, v)
 	}
 	return key, payload
 }

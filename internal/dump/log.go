@@ -15,6 +15,7 @@ type logState struct {
 	metadata    bool // values are metadata records
 	group       bool // records are those of the group coordinator
 	transaction bool // likewise, of the transaction coordinator
+	share       bool // likewise, of the share coordinator
 	batches     int64
 	records     int64
 	missing     int64 // offsets between the first and the last without a record: removed by compaction
@@ -31,6 +32,7 @@ func (d *dumper) log(s *source) {
 	st := logState{first: -1, next: -1, lastSeen: -1, firstControl: -1, lastControl: -1}
 	st.metadata = s.id.kind == snapshotFile || isMetadataLog(d.fs, s.path)
 	st.group, st.transaction = isLogOf(protocol.ConsumerOffsetsTopic, s.path), isLogOf(protocol.TransactionStateTopic, s.path)
+	st.share = isLogOf(protocol.ShareGroupStateTopic, s.path)
 	defer st.reader.Close()
 	end := d.batches(s, &st)
 	if s.id.kind == snapshotFile && d.findings == 0 && s.id.mark != "part" {

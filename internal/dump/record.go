@@ -57,6 +57,8 @@ func (d *dumper) record(b record.Batch, r *record.Record, pos int64, st *logStat
 		d.coordinatorRecord(r, pos, d.known.group)
 	case st.transaction:
 		d.coordinatorRecord(r, pos, d.known.transaction)
+	case st.share:
+		d.coordinatorRecord(r, pos, d.known.share)
 	default:
 		d.bytes("key", r.Key)
 		d.bytes("value", r.Value)

@@ -4,6 +4,7 @@
 //	protocol/record/control_gen.go           the control records of a log
 //	coordinator/group/record/records_gen.go  the records of __consumer_offsets
 //	coordinator/transaction/records_gen.go   the records of __transaction_state
+//	coordinator/sharestate/records_gen.go    the records of __share_group_state
 //	protocol/schema_gen.go                   versions and shapes of every request and response
 //
 // The schemas are in Kafka's jars: pass a file that contains a class path (-classpath), or a directory with the
@@ -65,6 +66,7 @@ func run(dir, classpath, root string) error {
 		return cmp.Or(int(*a.APIKey)-int(*b.APIKey), strings.Compare(a.Type, b.Type))
 	})
 	transaction := []*message{all["TransactionLogKey"], all["TransactionLogValue"]}
+	share := []*message{all["ShareSnapshotKey"], all["ShareSnapshotValue"], all["ShareUpdateValue"]} // ShareUpdateKey has the same fields
 	outputs := []struct {
 		path string
 		make func() (string, error)
@@ -73,6 +75,7 @@ func run(dir, classpath, root string) error {
 		{"protocol/schema_gen.go", func() (string, error) { return emitTable(all) }},
 		{"coordinator/group/record/records_gen.go", func() (string, error) { return emitRecords("record", group, coordinator) }},
 		{"coordinator/transaction/records_gen.go", func() (string, error) { return emitRecords("transaction", transaction, control) }},
+		{"coordinator/sharestate/records_gen.go", func() (string, error) { return emitRecords("sharestate", share, control) }},
 		{"protocol/record/control_gen.go", func() (string, error) { return emitRecords("record", logControl, control) }},
 	}
 	for _, o := range outputs {

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/broker/server"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// stateTopic is a topic in a request to the share coordinator, or in its response.
+type stateTopic struct {
+	id         protocol.UUID
+	partitions []sharestate.Partition
+}
+
+// askShareState carries out a request to the share coordinator, and returns the topics of the response. As in Kafka, there
+// are none if the request has no group or an empty topic, and a partition that is named twice is answered once.
+func (h *Handlers) askShareState(c *server.Ctx, op *sharestate.Operation, group string, topics []stateTopic) []stateTopic {
+	if !c.MayOnCluster(kmsg.ACLOperationClusterAction) {
+		for _, t := range topics {
+			for i := range t.partitions {
+				t.partitions[i].Err = kerr.ClusterAuthorizationFailed
+			}
+		}
+		return topics
+	}
+	var all []sharestate.Partition
+	for _, t := range topics {
+		if group == "" || len(t.partitions) == 0 && op != sharestate.Initialize {
+			return nil
+		}
+		all = append(all, t.partitions...)
+	}
+	h.ShareCoordinator.Do(c.Park(), op, group, all)
+
+	order := func(a, b sharestate.Partition) int {
+		return cmp.Or(a.Topic.Compare(b.Topic), cmp.Compare(a.Index, b.Index))
+	}
+	slices.Reverse(all) // the last outcome counts
+	slices.SortStableFunc(all, order)
+	all = slices.CompactFunc(all, func(a, b sharestate.Partition) bool { return order(a, b) == 0 })
+	topics = topics[:0]
+	for id, partitions := range sharestate.ByTopic(all) {
+		topics = append(topics, stateTopic{id, partitions})
+	}
+	return topics
+}

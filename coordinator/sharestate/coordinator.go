@@ -1,0 +1,127 @@
+package sharestate
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/metadata"
+	"github.com/dohle-io/dohle/protocol"
+	"github.com/dohle-io/dohle/protocol/compress"
+)
+
+// Options of a Coordinator.
+type Options struct {
+	Config config.View
+	Clocks clock.Clocks
+	Log    zerolog.Logger
+	Codecs *compress.Codecs
+
+	// Prune deletes the records below an offset in a partition of __share_group_state.
+	Prune func(partition int32, offset int64) error
+
+	Changed func() // see coordinator.Options
+}
+
+// Coordinator has the state in the partitions of __share_group_state that this node leads. Its methods are safe for
+// concurrent use.
+type Coordinator struct {
+	o          Options
+	shards     *coordinator.Shards[*state]
+	image      atomic.Pointer[metadata.Image]
+	partitions atomic.Int32  // partitions of __share_group_state
+	topic      protocol.UUID // its id when partitions was set; used only by Publish
+}
+
+// New returns a coordinator without any partition. The broker runs Run and calls Publish, Lead and Resign.
+func New(o Options) *Coordinator {
+	c := &Coordinator{o: o}
+	c.image.Store(metadata.Empty())
+	c.partitions.Store(config.ShareCoordinatorStateTopicNumPartitions.Get(o.Config))
+	c.shards = coordinator.NewShards(coordinator.Options[*state]{
+		New: func(int32, int32, *metadata.Image) *state {
+			return &state{image: c.image.Load, updatesPerSnapshot: config.ShareCoordinatorSnapshotUpdateRecordsPerSnapshot.Get(o.Config), partitions: map[Key]*stored{}}
+		},
+		Clocks: o.Clocks, Log: o.Log, Codecs: o.Codecs, Changed: o.Changed,
+		Codec:         compress.Codec(config.ShareCoordinatorStateTopicCompressionCodec.Get(o.Config)),
+		Loaders:       int(config.ShareCoordinatorThreads.Get(o.Config)),
+		LoadBuffer:    int(config.ShareCoordinatorLoadBufferSize.Get(o.Config)),
+		CommitTimeout: config.ShareCoordinatorWriteTimeoutMs.Get(o.Config),
+	})
+	return c
+}
+
+// Lead and Resign begin and end the leadership of a partition, Moved reports an advanced high watermark; see
+// coordinator.Shards.
+func (c *Coordinator) Lead(partition, epoch int32, log coordinator.Log) {
+	c.shards.Lead(partition, epoch, log)
+}
+func (c *Coordinator) Resign(partition, epoch int32) { c.shards.Resign(partition, epoch) }
+func (c *Coordinator) Moved(partition int32)         { c.shards.Moved(partition) }
+
+// Publish applies a new metadata image. Partitions that are added to __share_group_state are ignored until the next start,
+// as in Apache Kafka: keys would otherwise move to partitions that don't have their records.
+func (c *Coordinator) Publish(img *metadata.Image, delta *metadata.Delta) {
+	if t := img.Topics.ByName(protocol.ShareGroupStateTopic); t != nil && t.ID != c.topic {
+		c.topic = t.ID
+		c.partitions.Store(int32(len(t.Partitions)))
+	}
+	c.image.Store(img)
+	c.shards.Publish(img, delta)
+}
+
+// Operation is one of the five things that brokers ask of a share coordinator. Persister says what each does.
+type Operation struct {
+	action string // completes "Unable to"
+
+	// decide fills in the results in p, and returns what must be written. now is in milliseconds.
+	decide func(s *state, k Key, p *Partition, now int64) ([]coordinator.Record, error)
+
+	// request makes the request to another broker, and response fills in what that answered.
+	request  func(group string, partitions []Partition) kmsg.Request
+	response func(resp kmsg.Response, answered answerFunc)
+}
+
+// Do carries out an operation on this node, and returns when every partition has its outcome in Err. All records are
+// appended before it waits for the first. The Batches that Read fills in must not be changed.
+func (c *Coordinator) Do(ctx context.Context, op *Operation, group string, partitions []Partition) {
+	pending := make([]coordinator.Pending[*state], 0, 4)
+	for i := range partitions {
+		p := &partitions[i]
+		pending = append(pending, c.shards.Begin(c.PartitionFor(p.key(group)), refuse, func(s *state, t coordinator.Turn) coordinator.Result {
+			r := t.Answer(committed{})
+			if p.Index < 0 {
+				p.Err = negative("partition id")
+			} else {
+				r.Records, p.Err = op.decide(s, p.key(group), p, clock.Millis(t.Now))
+			}
+			return r
+		}))
+	}
+	for i := range pending {
+		if r, ok := pending[i].Wait(ctx).(refused); ok {
+			partitions[i].Err = protocol.Errorf(r.code, "Unable to %s: %s", op.action, *protocol.MessageOf(r.code))
+		}
+	}
+}
+
+// committed and refused are the answers of a shard, which replies with responses only. Neither is ever encoded.
+type (
+	committed struct{ kmsg.Response }
+	refused   struct {
+		kmsg.Response
+		code *kerr.Error
+	}
+)
+
+func refuse(code *kerr.Error) kmsg.Response { return refused{code: code} }
+
+func negative(field string) error {
+	return protocol.Errorf(kerr.InvalidRequest, "The %s cannot be a negative number.", field)
+}

@@ -1,0 +1,157 @@
+package sharestate
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+const (
+	// retryFor is how long a Router tries again. That is enough for the controller to replace a broker that hangs, and
+	// ends before a client gives up its request.
+	retryFor = 15 * time.Second
+
+	minBackoff, maxBackoff = 2 * time.Millisecond, 250 * time.Millisecond
+
+	// networkTime is what a request to another broker may take in addition to share.coordinator.write.timeout.ms.
+	networkTime = time.Second
+
+	noBroker = -1
+)
+
+// Router is the Persister of a broker. It calls the broker's own coordinator, and sends requests to the others.
+type Router struct {
+	NodeID      int32
+	Local       *Coordinator
+	Ask         func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
+	CreateTopic func() // requests the creation of __share_group_state, without waiting
+}
+
+func (r *Router) Initialize(ctx context.Context, group string, partitions []Partition) {
+	r.do(ctx, Initialize, group, partitions)
+}
+
+func (r *Router) Read(ctx context.Context, group string, partitions []Partition) {
+	r.do(ctx, Read, group, partitions)
+	for i := range partitions {
+		partitions[i].Batches = slices.Clone(partitions[i].Batches) // the caller may change them
+	}
+}
+
+func (r *Router) Write(ctx context.Context, group string, partitions []Partition) {
+	r.do(ctx, Write, group, partitions)
+}
+
+func (r *Router) Summarize(ctx context.Context, group string, partitions []Partition) {
+	r.do(ctx, Summarize, group, partitions)
+}
+
+func (r *Router) Delete(ctx context.Context, group string, partitions []Partition) {
+	r.do(ctx, Delete, group, partitions)
+}
+
+// do carries out an operation, and repeats it for the partitions whose errors may go away.
+func (r *Router) do(ctx context.Context, op *Operation, group string, partitions []Partition) {
+	if len(partitions) == 0 {
+		return
+	}
+	broker := r.coordinatorOf(partitions[0].key(group))
+	if slices.ContainsFunc(partitions[1:], func(p Partition) bool { return r.coordinatorOf(p.key(group)) != broker }) {
+		r.scatter(ctx, op, group, partitions, func(*Partition) bool { return true })
+	} else {
+		r.send(ctx, broker, op, group, partitions)
+	}
+	wall := r.Local.o.Clocks.Real
+	var deadline time.Time
+	for backoff := minBackoff; slices.ContainsFunc(partitions, func(p Partition) bool { return r.retriable(&p) }); backoff = min(2*backoff, maxBackoff) {
+		if deadline.IsZero() {
+			deadline = wall.Now().Add(retryFor)
+		}
+		if wall.Now().After(deadline) || clock.Sleep(ctx, wall, backoff) != nil {
+			return
+		}
+		r.scatter(ctx, op, group, partitions, r.retriable)
+	}
+}
+
+func (r *Router) retriable(p *Partition) bool {
+	switch protocol.CodeOf(p.Err) {
+	case kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code, kerr.NotCoordinator.Code:
+		return true
+	case kerr.UnknownTopicOrPartition.Code: // the coordinator may not have learned of a new partition yet
+		return exists(r.Local.image.Load(), p.key(""))
+	}
+	return false
+}
+
+// coordinatorOf returns the broker that has the state of a key, or noBroker.
+func (r *Router) coordinatorOf(k Key) int32 {
+	t := r.Local.image.Load().Topics.ByName(protocol.ShareGroupStateTopic)
+	if t == nil {
+		r.CreateTopic()
+		return noBroker
+	}
+	if p := t.Partition(r.Local.PartitionFor(k)); p != nil {
+		return p.Leader
+	}
+	return noBroker
+}
+
+// answerFunc sets the outcome of a partition that a response names, and returns the partition for its results.
+type answerFunc func(topic protocol.UUID, index int32, code int16, message *string) *Partition
+
+// send carries out an operation once, with the coordinator on one broker.
+func (r *Router) send(ctx context.Context, broker int32, op *Operation, group string, partitions []Partition) {
+	if broker == r.NodeID {
+		r.Local.Do(ctx, op, group, partitions)
+		return
+	}
+	places := make(map[Key]int, len(partitions))
+	for i := range partitions {
+		partitions[i].Err = kerr.CoordinatorNotAvailable
+		places[partitions[i].key(group)] = i
+	}
+	if broker == noBroker {
+		return
+	}
+	ctx, cancel := clock.WithTimeout(ctx, config.ShareCoordinatorWriteTimeoutMs.Get(r.Local.o.Config)+networkTime)
+	defer cancel()
+	resp, err := r.Ask(ctx, broker, op.request(group, partitions))
+	if err != nil {
+		r.Local.o.Log.Debug().Err(err).Int32("broker", broker).Msg("the share coordinator can't be asked")
+		return
+	}
+	op.response(resp, func(topic protocol.UUID, index int32, code int16, message *string) *Partition {
+		i, asked := places[Key{group, topic, index}]
+		if !asked {
+			return new(Partition)
+		}
+		p := &partitions[i]
+		if p.Err = kerr.ErrorForCode(code); p.Err != nil && message != nil {
+			p.Err = protocol.Errorf(kerr.TypedErrorForCode(code), "%s", *message)
+		}
+		return p
+	})
+}
+
+// ByTopic returns each run of consecutive partitions that have the same topic.
+func ByTopic(partitions []Partition) iter.Seq2[protocol.UUID, []Partition] {
+	return func(yield func(protocol.UUID, []Partition) bool) {
+		for first, end := 0, 0; first < len(partitions); first = end {
+			for end < len(partitions) && partitions[end].Topic == partitions[first].Topic {
+				end++
+			}
+			if !yield(partitions[first].Topic, partitions[first:end]) {
+				return
+			}
+		}
+	}
+}

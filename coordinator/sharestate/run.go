@@ -1,0 +1,55 @@
+package sharestate
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/internal/clock"
+)
+
+// Run does the background work until ctx ends: that of the partitions, and keeping their logs short.
+func (c *Coordinator) Run(ctx context.Context) error {
+	var others sync.WaitGroup
+	defer others.Wait()
+	others.Go(func() {
+		c.every(ctx, config.ShareCoordinatorColdPartitionSnapshotIntervalMs.Get(c.o.Config), c.refresh)
+	})
+	others.Go(func() { c.every(ctx, config.ShareCoordinatorStateTopicPruneIntervalMs.Get(c.o.Config), c.prune) })
+	return c.shards.Run(ctx)
+}
+
+// every calls do after each interval, for each partition that this node leads.
+func (c *Coordinator) every(ctx context.Context, interval time.Duration, do func(ctx context.Context, partition int32)) {
+	for clock.Sleep(ctx, c.o.Clocks.Broker, interval) == nil {
+		for _, partition := range c.shards.Led() {
+			do(ctx, partition)
+		}
+	}
+}
+
+// scatter asks the coordinators of some partitions, all at the same time.
+func (r *Router) scatter(ctx context.Context, op *Operation, group string, partitions []Partition, wanted func(*Partition) bool) {
+	byBroker := map[int32][]int{}
+	for i := range partitions {
+		if p := &partitions[i]; wanted(p) {
+			broker := r.coordinatorOf(p.key(group))
+			byBroker[broker] = append(byBroker[broker], i)
+		}
+	}
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	for broker, places := range byBroker {
+		requests.Go(func() {
+			part := make([]Partition, len(places))
+			for i, place := range places {
+				part[i] = partitions[place]
+			}
+			r.send(ctx, broker, op, group, part)
+			for i, place := range places {
+				partitions[place] = part[i]
+			}
+		})
+	}
+}

@@ -1,0 +1,85 @@
+package sharestate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/metadata"
+)
+
+// noOffset is the start offset of a partition that the group has not begun to consume.
+const noOffset = -1
+
+// state is what one partition of __share_group_state holds; it is a coordinator.Machine.
+type state struct {
+	image              func() *metadata.Image // the newest, which NewImage gets a moment later
+	updatesPerSnapshot int32
+
+	partitions map[Key]*stored
+	last       int64 // offset of the last record
+}
+
+// stored is the state of one partition for one group.
+type stored struct {
+	snapshotEpoch, stateEpoch, leaderEpoch int32
+
+	start            int64
+	completed        int32
+	batches          []Batch // ordered; replaced, never changed
+	created, written int64   // of the snapshot, in milliseconds; they differ if it was repeated for an idle partition
+
+	newestLeader int32 // the highest leader epoch so far; unlike leaderEpoch it outlasts an initialization
+	offset       int64 // of the snapshot
+	updates      int32 // since the snapshot
+}
+
+func (s *state) Replay(raw coordinator.Record, at coordinator.Position) error {
+	r, ok, err := Decode(raw.Key, raw.Value)
+	if !ok {
+		return err
+	}
+	s.last = at.Offset
+	if r.Tombstone {
+		delete(s.partitions, r.Key)
+		return nil
+	}
+	p := s.partitions[r.Key]
+	if p == nil { // also for an update whose snapshot was pruned: a later snapshot follows
+		p = &stored{start: noOffset, offset: at.Offset}
+		s.partitions[r.Key] = p
+	}
+	if v := &r.Snapshot; r.Type == ShareSnapshot {
+		*p = stored{snapshotEpoch: v.SnapshotEpoch, stateEpoch: v.StateEpoch, leaderEpoch: v.LeaderEpoch, start: v.StartOffset,
+			completed: v.DeliveryCompleteCount, batches: fromRecord(v.StateBatches), created: v.CreateTimestamp, written: v.WriteTimestamp,
+			newestLeader: p.newestLeader, offset: at.Offset}
+	} else {
+		p.apply(&r.Update)
+	}
+	p.newestLeader = max(p.newestLeader, p.leaderEpoch)
+	return nil
+}
+
+func (p *stored) apply(v *ShareUpdateValue) {
+	if v.StartOffset != noOffset {
+		p.start = v.StartOffset
+	}
+	if v.LeaderEpoch != -1 {
+		p.leaderEpoch = v.LeaderEpoch
+	}
+	p.completed, p.batches = v.DeliveryCompleteCount, merge(p.batches, fromRecord(v.StateBatches), p.start)
+	p.updates++
+}
+
+// NewImage deletes the state of deleted topics.
+func (s *state) NewImage(_ *metadata.Image, delta *metadata.Delta, now time.Time) coordinator.Result {
+	if len(s.partitions) == 0 || !slices.ContainsFunc(delta.Topics().Changes(), func(c metadata.TopicChange) bool { return c.After == nil }) {
+		return coordinator.Result{}
+	}
+	return s.forgetDeleted(coordinator.Turn{Now: now})
+}
+
+// The topic has no transactions, and the state no timers.
+func (*state) EndTransaction(int64, bool, coordinator.Position)        {}
+func (*state) Loaded(time.Time) coordinator.Result                     { return coordinator.Result{} }
+func (*state) Expired(coordinator.Timer, time.Time) coordinator.Result { return coordinator.Result{} }
