@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 )
 
 // groupPage is the page of one group.
@@ -66,7 +67,7 @@ func (g *groupRow) explainState() []string {
 func (g *groupRow) explain(waits []group.Wait, now time.Time) (list []string) {
 	joined := map[string]bool{}
 	for _, w := range waits {
-		joined[w.Member] = joined[w.Member] || w.For == group.WaitJoin
+		joined[w.Member] = joined[w.Member] || w.For == membership.WaitJoin
 	}
 	say := func(w group.Wait, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
@@ -78,7 +79,7 @@ func (g *groupRow) explain(waits []group.Wait, now time.Time) (list []string) {
 	for _, w := range waits {
 		who := g.nameOf(w.Member)
 		switch w.For {
-		case group.WaitRebalance:
+		case membership.WaitRebalance:
 			late := 0
 			for _, m := range g.Members {
 				if !joined[m.ID] {
@@ -89,19 +90,19 @@ func (g *groupRow) explain(waits []group.Wait, now time.Time) (list []string) {
 			if late == 0 {
 				say(w, "The group rebalances, and gives further members a moment to join.")
 			}
-		case group.WaitSyncs:
+		case membership.WaitSyncs:
 			say(w, "The group rebalances: its leader decides who reads which partitions, and the members fetch the result.")
-		case group.WaitAssignment:
+		case membership.WaitAssignment:
 			say(w, "Members or topics have changed: new partitions are about to be assigned.")
-		case group.WaitRegexes:
+		case membership.WaitRegexes:
 			say(w, "Topics are looked up that match the regular expressions of members.")
-		case group.WaitRevoke:
+		case membership.WaitRevoke:
 			say(w, "%s must give up partitions, so that others can read them. It does at its next poll().", who)
-		case group.WaitRelease:
+		case membership.WaitRelease:
 			say(w, "%s gets further partitions as soon as other members have given them up.", who)
-		case group.WaitReconcile:
+		case membership.WaitReconcile:
 			say(w, "%s learns of its new partitions with its next heartbeat.", who)
-		case group.WaitRejoin, group.WaitResync:
+		case membership.WaitRejoin, membership.WaitResync:
 			say(w, "%s must join again to get its new partitions. It does at its next poll().", who)
 		}
 	}

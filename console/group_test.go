@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -20,11 +21,11 @@ func TestAGroupSaysWhatItWaitsForAndWhy(t *testing.T) {
 		waits []group.Wait
 		want  string
 	}{
-		{[]group.Wait{{For: group.WaitRebalance, Until: soon}, {For: group.WaitJoin, Member: "a-1111", Until: soon}},
+		{[]group.Wait{{For: membership.WaitRebalance, Until: soon}, {For: membership.WaitJoin, Member: "a-1111", Until: soon}},
 			"The group rebalances, and biller …2222 at 10.0.0.2 has not joined again. It does at its next poll(): the records of the one before may take it long. The group waits 4 s more at most."},
-		{[]group.Wait{{For: group.WaitRebalance}, {For: group.WaitJoin, Member: "a-1111"}, {For: group.WaitJoin, Member: "b-2222"}},
+		{[]group.Wait{{For: membership.WaitRebalance}, {For: membership.WaitJoin, Member: "a-1111"}, {For: membership.WaitJoin, Member: "b-2222"}},
 			"The group rebalances, and gives further members a moment to join."},
-		{[]group.Wait{{For: group.WaitRevoke, Member: "a-1111", Until: soon}},
+		{[]group.Wait{{For: membership.WaitRevoke, Member: "a-1111", Until: soon}},
 			"biller …1111 at 10.0.0.1 must give up partitions, so that others can read them. It does at its next poll(). The group waits 4 s more at most."},
 	} {
 		require.Equal(t, []string{c.want}, g.explain(c.waits, now))
@@ -45,7 +46,7 @@ func TestThePageNamesTheMemberThatKeepsTheOthersWaiting(t *testing.T) {
 	join("second")
 	r.until(func() bool {
 		waits := r.brokers[0].Groups().Waits()
-		return len(waits) > 1 && waits[0].For == group.WaitRebalance
+		return len(waits) > 1 && waits[0].For == membership.WaitRebalance
 	})
 	require.Contains(t, r.read("/group?id=billing"), "The group rebalances, and busy at 127.0.0.1 has not joined again.")
 	busy.AllowRebalance()

@@ -10,16 +10,16 @@ import (
 	"github.com/dohle-io/dohle/protocol"
 )
 
-// membership is a member of a group.
-type membership struct{ group, member string }
+// groupMember is a member of a group.
+type groupMember struct{ group, member string }
 
 // members returns who is in the brokers' groups.
-func (c *Control) members() map[membership]bool {
-	list := map[membership]bool{}
+func (c *Control) members() map[groupMember]bool {
+	list := map[groupMember]bool{}
 	for _, b := range c.running() {
 		for _, g := range b.Groups().Summaries() {
 			for _, member := range g.Members {
-				list[membership{g.ID, member}] = true
+				list[groupMember{g.ID, member}] = true
 			}
 		}
 	}
@@ -28,7 +28,7 @@ func (c *Control) members() map[membership]bool {
 
 // forget ends the sessions of the members that were in no group before the brokers got another state: they have left since that was
 // saved, and the others would wait for them.
-func (c *Control) forget(ctx context.Context, before map[membership]bool) error {
+func (c *Control) forget(ctx context.Context, before map[groupMember]bool) error {
 	err := c.Wait(ctx, c.unloaded)
 	for m := range c.members() {
 		if !before[m] {

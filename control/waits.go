@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -36,19 +37,19 @@ func (c *Control) listWaits(context.Context, none) (waitList, error) {
 }
 
 // reasons say why a group waits, after "group G waits".
-var reasons = map[group.WaitFor]string{
-	group.WaitRebalance:  "for %s to join again",
-	group.WaitSyncs:      "for its members to ask for their partitions",
-	group.WaitMemberID:   "for a client to join with the member id %s, which it was given",
-	group.WaitAssignment: "before it assigns the partitions anew (group.consumer.assignment.interval.ms)",
-	group.WaitRegexes:    "for the topics that match its regular expressions",
-	group.WaitRevoke:     "for member %s to give partitions up",
-	group.WaitRelease:    "for other members to give up partitions that member %s is to get",
-	group.WaitReconcile:  "for a heartbeat of member %s, which does not know the newest assignment yet",
-	group.WaitRejoin:     "for member %s to join again",
-	group.WaitResync:     "for member %s to ask for its partitions",
-	group.WaitJoin:       "before it answers the JoinGroup of member %s",
-	group.WaitSync:       "for the leader's assignment before it answers the SyncGroup of member %s",
+var reasons = map[membership.WaitFor]string{
+	membership.WaitRebalance:  "for %s to join again",
+	membership.WaitSyncs:      "for its members to ask for their partitions",
+	membership.WaitMemberID:   "for a client to join with the member id %s, which it was given",
+	membership.WaitAssignment: "before it assigns the partitions anew (group.consumer.assignment.interval.ms)",
+	membership.WaitRegexes:    "for the topics that match its regular expressions",
+	membership.WaitRevoke:     "for member %s to give partitions up",
+	membership.WaitRelease:    "for other members to give up partitions that member %s is to get",
+	membership.WaitReconcile:  "for a heartbeat of member %s, which does not know the newest assignment yet",
+	membership.WaitRejoin:     "for member %s to join again",
+	membership.WaitResync:     "for member %s to ask for its partitions",
+	membership.WaitJoin:       "before it answers the JoinGroup of member %s",
+	membership.WaitSync:       "for the leader's assignment before it answers the SyncGroup of member %s",
 }
 
 func (c *Control) groupWaits() (list []Wait) {
@@ -56,13 +57,15 @@ func (c *Control) groupWaits() (list []Wait) {
 		waits := b.Groups().Waits()
 		for _, w := range waits {
 			who := w.Member
-			if w.For == group.WaitRebalance || w.For == group.WaitJoin {
+			if w.For == membership.WaitRebalance || w.For == membership.WaitJoin {
 				snap, _ := b.Groups().Snapshot(w.Group)
 				missing := slices.DeleteFunc(snap.Members, func(member string) bool {
-					return slices.ContainsFunc(waits, func(o group.Wait) bool { return o.Group == w.Group && o.For == group.WaitJoin && o.Member == member })
+					return slices.ContainsFunc(waits, func(o group.Wait) bool {
+						return o.Group == w.Group && o.For == membership.WaitJoin && o.Member == member
+					})
 				})
 				others := cmp.Or(strings.Join(missing, " and "), "more members")
-				if w.For == group.WaitRebalance {
+				if w.For == membership.WaitRebalance {
 					who = others
 				} else {
 					who += ": first " + others + " must join"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/dohle-io/dohle/broker"
-	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/transaction"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
@@ -66,7 +66,7 @@ func (p *page) groups(ctx context.Context, b *broker.Broker) {
 	classic, consumer, offsets := map[string]int{}, map[string]int{}, 0
 	for _, g := range groups {
 		offsets += len(g.Committed)
-		if g.Kind == group.KindClassic {
+		if g.Kind == membership.KindClassic {
 			classic[g.State]++
 			classic[""]++
 		} else {

@@ -2,12 +2,14 @@ package group
 
 import (
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 )
 
 // classicGroup is a group of the classic protocol: members choose a protocol and the leader assigns. A group that only
 // has committed offsets is a classicGroup too, without a group record.
 type classicGroup struct {
+	s  *State
 	id string
 
 	// written is the newest record of the group; nil = none. It is the whole hard state.
@@ -20,7 +22,7 @@ type classicGroup struct {
 
 // newSimpleGroup returns the group of a consumer that commits offsets without being a member: an empty classic group
 // without a protocol.
-func (s *State) newSimpleGroup(id string) Group { return &classicGroup{id: id} }
+func (s *State) newSimpleGroup(id string) Group { return &classicGroup{s: s, id: id} }
 
 // round returns the current state of the members. It is created from the written record if there is none.
 func (g *classicGroup) round() *classicRound {
@@ -39,23 +41,13 @@ func (g *classicGroup) dropIdleRound() {
 	}
 }
 
-// replayClassicGroup applies a group's record. It does not change an existing round, which is never behind a record
+// Replay applies a group's record. It does not change an existing round, which is never behind a record
 // that was just written.
-func (s *State) replayClassicGroup(k *record.GroupMetadataKey, v *record.GroupMetadataValue, _ coordinator.Position) error {
-	g, ok := s.groups[k.Group].(*classicGroup)
-	switch {
-	case v == nil && ok:
-		delete(s.groups, k.Group)
-	case v == nil: // a group of another kind has ended this one
-	case ok:
-		g.written = v
-	default: // a group of another type is replaced, as in replayedConsumer
-		if before := s.consumer(k.Group); before != nil {
-			before.drop()
-		}
-		s.groups[k.Group] = &classicGroup{id: k.Group, written: v}
+func (g *classicGroup) Replay(r record.Record) (deleted bool) {
+	if r.Value != nil {
+		g.written = r.Value.(*record.GroupMetadataValue)
 	}
-	return nil
+	return r.Value == nil
 }
 
 // metadataRecord returns the group's record. assignment returns what a member was assigned.
@@ -73,12 +65,12 @@ func (g *classicRound) metadataRecord(assignment func(*classicMember) []byte) co
 			Subscription: m.metadata(g.protocol), Assignment: assignment(m),
 		}
 	}
-	return encode(&record.GroupMetadataKey{Group: g.id}, v)
+	return membership.Encode(&record.GroupMetadataKey{Group: g.id}, v)
 }
 
 // foundingRecord returns the record of a new group, before its first generation.
 func (g *classicRound) foundingRecord() coordinator.Record {
 	v := record.NewGroupMetadataValue()
 	v.CurrentStateTimestamp = g.since
-	return encode(&record.GroupMetadataKey{Group: g.id}, v)
+	return membership.Encode(&record.GroupMetadataKey{Group: g.id}, v)
 }

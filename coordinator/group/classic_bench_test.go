@@ -28,7 +28,7 @@ func BenchmarkClassicRound(b *testing.B) {
 		return coordinator.Turn{Token: token, Now: r.now}
 	}
 	g := newRound("g", r.now)
-	s.groups["g"] = &classicGroup{id: "g", soft: g}
+	s.groups["g"] = &classicGroup{s: s, id: "g", soft: g}
 	joins := make([]*kmsg.JoinGroupRequest, members)
 	for i := range joins {
 		joins[i] = joinRequest("", as(3), speaks("range", "cooperative-sticky"))

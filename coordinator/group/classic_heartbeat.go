@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/consumer"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -34,8 +35,8 @@ func (s *State) heartbeat(t coordinator.Turn, by Caller, req *kmsg.HeartbeatRequ
 	switch group := s.groups[req.Group].(type) {
 	case *classicGroup:
 		g = group.round()
-	case *consumerGroup:
-		return s.heartbeatConsumer(t, by, req, group)
+	case *consumer.Group:
+		return group.ClassicHeartbeat(t, req)
 	default:
 		resp.ErrorCode = kerr.UnknownMemberID.Code
 		return t.Answer(resp)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/consumer"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -41,25 +43,31 @@ func joinRefusal(member string, code int16) *kmsg.JoinGroupResponse {
 
 // join finds the group of a request, or creates it if the request has no member id yet.
 func (s *State) join(t coordinator.Turn, by Caller, req *kmsg.JoinGroupRequest) coordinator.Result {
-	refuse := func(member string, e *kerr.Error) coordinator.Result {
-		resp := joinRefusal(member, e.Code)
+	refuse := func(member string, err error) coordinator.Result {
+		resp := joinRefusal(member, protocol.CodeOf(err))
 		resp.Version = req.Version
 		return t.Answer(resp)
 	}
-	var instead []coordinator.Record // deletes the group that the new one replaces
 	switch g := s.groups[req.Group].(type) {
 	case *classicGroup:
 		p := classicJoin{classicStep: s.classicStep(g.round(), t.Now), t: t, by: by, req: req}
 		p.decide()
 		return p.result(t.Token, nil)
-	case *consumerGroup:
+	case *consumer.Group:
 		if !g.Empty() {
-			return s.joinConsumer(t, by, req, g)
+			r, err := g.ClassicJoin(t, by, req)
+			if err != nil {
+				return refuse("", err)
+			}
+			return r
+		}
+	}
+	var instead []coordinator.Record // deletes the group that the new one replaces
+	if g := s.groups[req.Group]; g != nil {
+		if !g.Empty() || !kindOf(g).yields {
+			return refuse("", kerr.InconsistentGroupProtocol)
 		}
 		instead = g.Tombstones()
-	case nil:
-	default:
-		return refuse("", kerr.InconsistentGroupProtocol)
 	}
 	if req.MemberID != "" {
 		return refuse(req.MemberID, kerr.UnknownMemberID)
@@ -115,7 +123,7 @@ func (p *classicJoin) decide() {
 // accepts reports whether group.max.size allows this member. During a join phase only members with a waiting join
 // count, so that the last to join are refused when the limit has been lowered.
 func (p *classicJoin) accepts() bool {
-	g, limit := p.g, int(config.GroupMaxSize.Get(p.s.view))
+	g, limit := p.g, int(config.GroupMaxSize.Get(p.s.View))
 	m := g.byID[p.req.MemberID]
 	switch g.state {
 	case statePreparing:
@@ -134,7 +142,7 @@ func (p *classicJoin) known() {
 			p.refuse("", kerr.UnknownServerError)
 			return
 		}
-		p.stop(timerPendingMember, req.MemberID)
+		p.stop(membership.TimerPendingMember, req.MemberID)
 		p.addMember(req.MemberID)
 		return
 	}
@@ -172,8 +180,8 @@ func (p *classicJoin) newDynamic() {
 	if g.pending == nil {
 		g.pending = map[string]time.Time{}
 	}
-	g.pending[id] = p.now.Add(millis(p.req.SessionTimeoutMillis))
-	p.set(timerPendingMember, id, g.pending[id])
+	g.pending[id] = p.now.Add(membership.Millis(p.req.SessionTimeoutMillis))
+	p.set(membership.TimerPendingMember, id, g.pending[id])
 	p.refuse(id, kerr.MemberIDRequired)
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/consumer"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -56,8 +58,13 @@ func (s *State) leave(t coordinator.Turn, by Caller, req *kmsg.LeaveGroupRequest
 	switch group := s.groups[req.Group].(type) {
 	case *classicGroup:
 		g = group.round()
-	case *consumerGroup:
-		return s.leaveConsumer(t, by, req, group)
+	case *consumer.Group:
+		d := s.Decide(req.Group, t.Now)
+		answers, err := group.ClassicLeave(d, list)
+		if err != nil {
+			return t.Answer(&kmsg.LeaveGroupResponse{Version: req.Version, ErrorCode: protocol.CodeOf(err)})
+		}
+		return d.Result(t.Token, leaveResponse(req.Version, answers))
 	default:
 		return t.Answer(leaveResponse(req.Version, answers))
 	}
@@ -95,14 +102,14 @@ func (p *classicStep) leave(l kmsg.LeaveGroupRequestMember) error {
 			return kerr.UnknownMemberID
 		}
 	} else if _, ok := g.pending[l.MemberID]; ok {
-		p.stop(timerPendingMember, l.MemberID)
+		p.stop(membership.TimerPendingMember, l.MemberID)
 		delete(g.pending, l.MemberID)
 	} else if err := g.checkMember(l.MemberID, l.InstanceID); err != nil {
 		return err
 	} else {
 		m = g.byID[l.MemberID]
 	}
-	p.s.logger().Debug().Str("group", g.id).Str("member", l.MemberID).Str("reason", brief(reason)).Msg("member left")
+	p.s.Log.Debug().Str("group", g.id).Str("member", l.MemberID).Str("reason", brief(reason)).Msg("member left")
 	if m != nil {
 		p.dropMember(m)
 	}

@@ -10,23 +10,24 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 )
 
 // newMemberJoinTimeout limits how long a member waits for its first answer: it can't heartbeat yet, so its client may
 // have disconnected.
 const newMemberJoinTimeout = 5 * time.Minute
 
-// loadedClassic starts the timers of a group that was read from the log. If it has more members than are allowed now,
+// Loaded starts the timers of a group that was read from the log. If it has more members than are allowed now,
 // it rebalances: members can commit before some of them are refused.
-func (s *State) loadedClassic(g *classicGroup, now time.Time) coordinator.Result {
+func (g *classicGroup) Loaded(now time.Time) coordinator.Result {
 	if g.written == nil || len(g.written.Members) == 0 {
 		return coordinator.Result{} // nothing to do; there may be very many empty groups
 	}
-	reason, limit := "", int(config.GroupMaxSize.Get(s.view))
+	reason, limit := "", int(config.GroupMaxSize.Get(g.s.View))
 	if n := len(g.round().members); n > limit {
 		reason = fmt.Sprintf("loaded with %d members, %d are allowed", n, limit)
 	}
-	return s.adoptClassic(g, now, reason)
+	return g.s.adoptClassic(g, now, reason)
 }
 
 // rebalance starts a join phase, or ends the current one if all members have joined.
@@ -46,11 +47,11 @@ func (p *classicStep) prepareRebalance(reason string) {
 	}
 	p.stopSync()
 	first := g.state == stateEmpty
-	p.s.logger().Debug().Str("group", g.id).Int32("generation", g.generation).Str("state", string(g.state)).Str("reason", brief(reason)).Msg("group rebalances")
+	p.s.Log.Debug().Str("group", g.id).Int32("generation", g.generation).Str("state", string(g.state)).Str("reason", brief(reason)).Msg("group rebalances")
 	g.moveTo(statePreparing, p.now)
 	switch {
 	case first:
-		delay := config.GroupInitialRebalanceDelayMs.Get(p.s.view)
+		delay := config.GroupInitialRebalanceDelayMs.Get(p.s.View)
 		g.first, g.delay, g.extendable = true, delay, max(g.rebalanceTimeout()-delay, 0)
 		p.waitForJoins(delay)
 	case g.allJoined():
@@ -63,7 +64,7 @@ func (p *classicStep) prepareRebalance(reason string) {
 
 func (p *classicStep) waitForJoins(d time.Duration) {
 	p.g.joinBy = p.now.Add(d)
-	p.set(timerJoin, "", p.g.joinBy)
+	p.set(membership.TimerJoin, "", p.g.joinBy)
 }
 
 // maybeComplete ends the join phase when all members have joined. For a first generation only the timer ends it.
@@ -81,7 +82,7 @@ func (p *classicStep) joinExpired() {
 	}
 	if g.first && g.newcomer && g.extendable > 0 {
 		g.newcomer = false
-		next := min(config.GroupInitialRebalanceDelayMs.Get(p.s.view), g.extendable)
+		next := min(config.GroupInitialRebalanceDelayMs.Get(p.s.View), g.extendable)
 		g.extendable = max(g.extendable-g.delay, 0)
 		g.delay = next
 		p.waitForJoins(next)
@@ -95,7 +96,7 @@ func (p *classicStep) joinExpired() {
 func (p *classicStep) completeJoin() {
 	g := p.g
 	g.joinBy, g.first = time.Time{}, false
-	p.stop(timerJoin, "")
+	p.stop(membership.TimerJoin, "")
 	var gone []string
 	for _, m := range g.members {
 		if m.join.token == 0 && m.instance == nil {
@@ -104,24 +105,24 @@ func (p *classicStep) completeJoin() {
 	}
 	for _, id := range gone {
 		g.remove(id)
-		p.stop(timerClassicSession, id)
+		p.stop(membership.TimerClassicSession, id)
 	}
 	if len(gone) > 0 {
-		p.s.logger().Info().Str("group", g.id).Strs("members", gone).Msg("members did not join in time and are removed")
+		p.s.Log.Info().Str("group", g.id).Strs("members", gone).Msg("members did not join in time and are removed")
 	}
 	if !g.electLeader() && len(g.members) > 0 {
-		p.s.logger().Warn().Str("group", g.id).Msg("nobody joined: the rebalance waits for the sessions of static members")
+		p.s.Log.Warn().Str("group", g.id).Msg("nobody joined: the rebalance waits for the sessions of static members")
 		p.waitForJoins(g.rebalanceTimeout())
 		return
 	}
 	g.nextGeneration(p.now)
 	if g.state == stateEmpty {
-		p.s.logger().Debug().Str("group", g.id).Int32("generation", g.generation).Msg("group is empty")
+		p.s.Log.Debug().Str("group", g.id).Int32("generation", g.generation).Msg("group is empty")
 		p.out.Records = append(p.out.Records, g.metadataRecord(func(m *classicMember) []byte { return m.assignment }))
 		p.lossy = true
 		return
 	}
-	p.s.logger().Debug().Str("group", g.id).Int32("generation", g.generation).Int("members", len(g.members)).Str("protocol", *g.protocol).Msg("members joined")
+	p.s.Log.Debug().Str("group", g.id).Int32("generation", g.generation).Int("members", len(g.members)).Str("protocol", *g.protocol).Msg("members joined")
 	if g.mustSync == nil {
 		g.mustSync = make(map[string]struct{}, len(g.members))
 	}
@@ -132,7 +133,7 @@ func (p *classicStep) completeJoin() {
 		g.mustSync[m.id] = struct{}{}
 	}
 	g.syncBy = p.now.Add(g.rebalanceTimeout())
-	p.set(timerSync, "", g.syncBy)
+	p.set(membership.TimerSync, "", g.syncBy)
 }
 
 // joined returns the answer to a join of the current generation.
@@ -157,7 +158,7 @@ func (p *classicStep) stopSync() {
 	}
 	clear(p.g.mustSync)
 	p.g.syncBy = time.Time{}
-	p.stop(timerSync, "")
+	p.stop(membership.TimerSync, "")
 }
 
 // synced records that a member has sent SyncGroup, and stops the timer after the last one.
@@ -174,10 +175,10 @@ func (p *classicStep) syncExpired() {
 	if g.state != stateCompleting && g.state != stateStable || len(g.mustSync) == 0 {
 		return
 	}
-	late := sortedKeys(g.mustSync)
+	late := membership.SortedKeys(g.mustSync)
 	for _, id := range late {
 		g.remove(id)
-		p.stop(timerClassicSession, id)
+		p.stop(membership.TimerClassicSession, id)
 	}
 	p.prepareRebalance(strings.Join(late, ", ") + " did not sync in time")
 }
@@ -193,29 +194,21 @@ func (p *classicStep) pendingExpired(id string) {
 	}
 }
 
-// expiredClassic handles a timer of a classic group, or of a classic member of a consumer group.
-func (s *State) expiredClassic(t coordinator.Timer, now time.Time) coordinator.Result {
-	switch g := s.groups[t.Group].(type) {
-	case *consumerGroup:
-		if t.Kind == timerClassicSession {
-			return s.expiredConsumer(t, now)
-		}
-	case *classicGroup:
-		p := s.classicStep(g.round(), now)
-		switch t.Kind {
-		case timerJoin:
-			p.joinExpired()
-		case timerSync:
-			p.syncExpired()
-		case timerPendingMember:
-			p.pendingExpired(t.Member)
-			g.dropIdleRound()
-		case timerClassicSession:
-			p.sessionExpired(t.Member)
-		}
-		return p.result(0, nil)
+// Expired handles a timer of the group.
+func (g *classicGroup) Expired(t coordinator.Timer, now time.Time) coordinator.Result {
+	p := g.s.classicStep(g.round(), now)
+	switch t.Kind {
+	case membership.TimerJoin:
+		p.joinExpired()
+	case membership.TimerSync:
+		p.syncExpired()
+	case membership.TimerPendingMember:
+		p.pendingExpired(t.Member)
+		g.dropIdleRound()
+	case membership.TimerClassicSession:
+		p.sessionExpired(t.Member)
 	}
-	return coordinator.Result{}
+	return p.result(0, nil)
 }
 
 // brief limits the length of a client's text in the log.

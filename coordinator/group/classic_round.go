@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 )
 
@@ -192,7 +193,7 @@ func (g *classicRound) support(m *classicMember, n int) {
 	for i := range m.protocols {
 		if name := m.protocols[i].name; !named[name] {
 			named[name] = true
-			addTo(g.supported, &name, n)
+			membership.Count(g.supported, &name, n)
 		}
 	}
 }
@@ -257,7 +258,7 @@ func (g *classicRound) rebalanceTimeout() time.Duration {
 	for _, m := range g.members {
 		longest = max(longest, m.rebalanceMillis)
 	}
-	return millis(longest)
+	return membership.Millis(longest)
 }
 
 // metadata returns the member's subscription for a protocol.

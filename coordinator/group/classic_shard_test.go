@@ -33,7 +33,7 @@ func TestClassicMembersWhenTheCoordinatorMoves(t *testing.T) {
 		go func() { parked <- c.JoinGroup(ctx, by, joinRequest(other)) }()
 		synctest.Wait()
 		require.Equal(t, kerr.RebalanceInProgress, beat(id, 1))
-		require.Equal(t, []Wait{{"g", WaitRebalance, "", time.Now().Add(30 * time.Second)}, {"g", WaitJoin, other, time.Now().Add(30 * time.Second)}}, c.Waits())
+		require.Equal(t, []Wait{{Group: "g", For: WaitRebalance, Member: "", Until: time.Now().Add(30 * time.Second)}, {Group: "g", For: WaitJoin, Member: other, Until: time.Now().Add(30 * time.Second)}}, c.Waits())
 
 		c.Resign(0, 1)
 		resp := <-parked

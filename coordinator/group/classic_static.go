@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -25,10 +26,10 @@ func (p *classicJoin) replace(old *classicMember, id string) {
 	g, req := p.g, p.req
 	before := *old
 	leader := g.leader
-	p.s.logger().Debug().Str("group", g.id).Str("instance", *req.InstanceID).Str("old", old.id).Str("member", id).Str("state", string(g.state)).Msg("static member rejoined with a new member id")
+	p.s.Log.Debug().Str("group", g.id).Str("instance", *req.InstanceID).Str("old", old.id).Str("member", id).Str("state", string(g.state)).Msg("static member rejoined with a new member id")
 	p.answerJoin(old, joinRefusal(old.id, kerr.FencedInstanceID.Code))
 	p.answerSync(old, &kmsg.SyncGroupResponse{ErrorCode: kerr.FencedInstanceID.Code})
-	p.stop(timerClassicSession, old.id)
+	p.stop(membership.TimerClassicSession, old.id)
 	m := g.replaceStatic(old, id)
 	p.keepAlive(m)
 	g.update(m, keepProtocols(req.Protocols), p.rebalanceMillis(), req.SessionTimeoutMillis, p.parked())
@@ -72,7 +73,7 @@ func (p *classicJoin) persist(m, before *classicMember, leader string) {
 		resp.MemberID, resp.LeaderID, resp.ErrorCode = "", leader, protocol.CodeOf(err)
 		after.out.Timers, after.out.Replies = timers, replies
 		after.answerJoin(m, resp)
-		after.stop(timerClassicSession, m.id)
+		after.stop(membership.TimerClassicSession, m.id)
 		g.update(m, before.protocols, before.rebalanceMillis, before.sessionMillis, parked{})
 		after.keepAlive(g.replaceStatic(m, before.id))
 		return after.out

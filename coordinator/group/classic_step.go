@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -37,7 +38,7 @@ func (p *classicStep) result(asker coordinator.Token, refused func(code int16) k
 	if p.lossy {
 		out := p.out
 		p.out.Refused = func(err error) coordinator.Result {
-			p.s.logger().Warn().Err(err).Str("group", p.g.id).Msg("the record of an empty group was refused")
+			p.s.Log.Warn().Err(err).Str("group", p.g.id).Msg("the record of an empty group was refused")
 			kept := coordinator.Result{Timers: out.Timers}
 			for _, r := range out.Replies {
 				if r.Token == asker && refused != nil {
@@ -52,19 +53,19 @@ func (p *classicStep) result(asker coordinator.Token, refused func(code int16) k
 }
 
 func (p *classicStep) set(kind uint8, member string, when time.Time) {
-	p.out.Timers = append(p.out.Timers, at(kind, p.g.id, member, when))
+	p.out.Timers = append(p.out.Timers, membership.At(kind, p.g.id, member, when))
 }
 
 func (p *classicStep) stop(kind uint8, member string) {
-	p.out.Timers = append(p.out.Timers, stop(kind, p.g.id, member))
+	p.out.Timers = append(p.out.Timers, membership.Stop(kind, p.g.id, member))
 }
 
 // keepAlive restarts the member's session timeout.
-func (p *classicStep) keepAlive(m *classicMember) { p.expireIn(m, millis(m.sessionMillis)) }
+func (p *classicStep) keepAlive(m *classicMember) { p.expireIn(m, membership.Millis(m.sessionMillis)) }
 
 func (p *classicStep) expireIn(m *classicMember, d time.Duration) {
 	m.expires = p.now.Add(d)
-	p.set(timerClassicSession, m.id, m.expires)
+	p.set(membership.TimerClassicSession, m.id, m.expires)
 }
 
 // answerJoin answers a member's waiting join.
@@ -90,26 +91,27 @@ func (p *classicStep) answerSync(m *classicMember, resp *kmsg.SyncGroupResponse)
 
 // dropMember removes a member. Its waiting requests get an error that makes a live client join again.
 func (p *classicStep) dropMember(m *classicMember) {
-	p.stop(timerClassicSession, m.id)
+	p.stop(membership.TimerClassicSession, m.id)
 	p.answerJoin(m, joinRefusal("", kerr.UnknownMemberID.Code))
 	p.answerSync(m, &kmsg.SyncGroupResponse{ErrorCode: kerr.UnknownMemberID.Code})
 	p.g.remove(m.id)
 }
 
-// dismissClassic ends a classic group that becomes another type of group: waiting requests are answered code, timers
+// Dismiss ends a classic group that becomes another type of group: waiting members must join again, timers
 // stop.
-func (s *State) dismissClassic(g *classicGroup, code int16, now time.Time) coordinator.Result {
-	p := s.classicStep(g.round(), now)
+func (g *classicGroup) Dismiss(now time.Time) coordinator.Result {
+	code := kerr.RebalanceInProgress.Code
+	p := g.s.classicStep(g.round(), now)
 	for _, m := range p.g.members {
 		p.answerJoin(m, joinRefusal(m.id, code))
 		p.answerSync(m, &kmsg.SyncGroupResponse{ErrorCode: code})
-		p.stop(timerClassicSession, m.id)
+		p.stop(membership.TimerClassicSession, m.id)
 	}
-	for _, id := range sortedKeys(p.g.pending) {
-		p.stop(timerPendingMember, id)
+	for _, id := range membership.SortedKeys(p.g.pending) {
+		p.stop(membership.TimerPendingMember, id)
 	}
-	p.stop(timerJoin, "")
-	p.stop(timerSync, "")
+	p.stop(membership.TimerJoin, "")
+	p.stop(membership.TimerSync, "")
 	return p.out
 }
 

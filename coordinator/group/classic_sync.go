@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/consumer"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -41,8 +42,8 @@ func (s *State) sync(t coordinator.Turn, by Caller, req *kmsg.SyncGroupRequest) 
 	switch group := group.(type) {
 	case *classicGroup:
 		g = group.round()
-	case *consumerGroup:
-		return s.syncConsumer(t, by, req, group)
+	case *consumer.Group:
+		return group.ClassicSync(t, req)
 	default:
 		return answer(kerr.UnknownMemberID)
 	}
@@ -106,7 +107,7 @@ func (p *classicStep) assign(list []kmsg.SyncGroupRequestGroupAssignment) {
 			}
 		}
 		g.moveTo(stateStable, now)
-		s.logger().Debug().Str("group", g.id).Int32("generation", g.generation).Int("members", len(g.members)).Msg("group is stable")
+		s.Log.Debug().Str("group", g.id).Int32("generation", g.generation).Int("members", len(g.members)).Msg("group is stable")
 		return after.out
 	}
 	p.out.Refused = func(err error) coordinator.Result {

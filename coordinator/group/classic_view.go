@@ -5,17 +5,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 )
 
-var _ Group = (*classicGroup)(nil)
+var _ membership.Classic = (*classicGroup)(nil)
 
 func (g *classicGroup) ID() string           { return g.id }
-func (g *classicGroup) Kind() Kind           { return KindClassic }
+func (g *classicGroup) Kind() Kind           { return membership.KindClassic }
 func (g *classicGroup) StateName() string    { return string(g.look().state) }
 func (g *classicGroup) ProtocolType() string { return g.look().protocolType }
 func (g *classicGroup) Empty() bool          { return g.look().state == stateEmpty }
 func (g *classicGroup) Vanishes() bool       { return true }
+func (g *classicGroup) MemberIDs() []string  { return membership.SortedKeys(g.look().byID) }
+func (g *classicGroup) Drop()                {}
 
 // look returns the round for reading only. Groups that only have offsets share one, as there may be very many of them.
 func (g *classicGroup) look() *classicRound {
@@ -40,7 +43,7 @@ func (g *classicGroup) SubscribedTo(topic string) bool {
 
 // CheckCommit allows members to commit in their generation, except between join and sync. Others may commit only to an
 // empty group.
-func (g *classicGroup) CheckCommit(c OffsetSender) error {
+func (g *classicGroup) CheckCommit(c membership.OffsetSender) error {
 	r := g.look()
 	if c.Generation < 0 && r.state == stateEmpty {
 		return nil
@@ -79,20 +82,20 @@ func (g *classicGroup) CheckDelete() error {
 }
 
 func (g *classicGroup) Tombstones() []coordinator.Record {
-	return []coordinator.Record{encode(&record.GroupMetadataKey{Group: g.id}, nil)}
+	return []coordinator.Record{membership.Encode(&record.GroupMetadataKey{Group: g.id}, nil)}
 }
 
 // ExpireFrom returns the time when the group became empty (KIP-211). It is the time of the commit if the group never
 // had members, if that time is not known, or if a stable group does not read the topic.
-func (g *classicGroup) ExpireFrom(o *offset) (int64, bool) {
+func (g *classicGroup) ExpireFrom(committed int64) (int64, bool) {
 	r := g.look()
 	switch {
 	case r.protocolType == "":
-		return o.CommitTimestamp, true
+		return committed, true
 	case r.state == stateEmpty && r.since != -1:
 		return r.since, true
 	case r.state == stateEmpty, r.state == stateStable && r.protocolType == consumerProtocolType && r.topics != nil:
-		return o.CommitTimestamp, true
+		return committed, true
 	}
 	return 0, false
 }

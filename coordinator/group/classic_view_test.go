@@ -73,7 +73,7 @@ func TestClassicDeletion(t *testing.T) {
 func TestClassicOffsetRetention(t *testing.T) {
 	o := &offset{CommitTimestamp: 5}
 	from := func(r *classicRig) any {
-		if millis, ok := r.state.groups["g"].ExpireFrom(o); ok {
+		if millis, ok := r.state.groups["g"].ExpireFrom(o.CommitTimestamp); ok {
 			return millis
 		}
 		return "never"
@@ -138,21 +138,21 @@ func TestClassicWaits(t *testing.T) {
 	require.Empty(t, r.state.Waits())
 	start := r.now
 	a, b := r.memberID(), r.memberID()
-	want := []Wait{{"g", WaitMemberID, a, start.Add(10 * time.Second)}, {"g", WaitMemberID, b, start.Add(10 * time.Second)}}
+	want := []Wait{{Group: "g", For: WaitMemberID, Member: a, Until: start.Add(10 * time.Second)}, {Group: "g", For: WaitMemberID, Member: b, Until: start.Add(10 * time.Second)}}
 	if b < a {
 		want[0], want[1] = want[1], want[0]
 	}
 	require.Equal(t, want, r.state.Waits())
 	r.join(a)
-	require.Equal(t, []Wait{{"g", WaitRebalance, "", start.Add(3 * time.Second)}, {"g", WaitJoin, a, start.Add(3 * time.Second)}, {"g", WaitMemberID, b, start.Add(10 * time.Second)}}, r.state.Waits())
+	require.Equal(t, []Wait{{Group: "g", For: WaitRebalance, Member: "", Until: start.Add(3 * time.Second)}, {Group: "g", For: WaitJoin, Member: a, Until: start.Add(3 * time.Second)}, {Group: "g", For: WaitMemberID, Member: b, Until: start.Add(10 * time.Second)}}, r.state.Waits())
 	r.join(b)
 	r.advance(6 * time.Second)
 	r.sync(b, 1, nil)
-	require.Equal(t, []Wait{{"g", WaitSyncs, "", start.Add(36 * time.Second)}, {"g", WaitSync, b, start.Add(36 * time.Second)}}, r.state.Waits())
+	require.Equal(t, []Wait{{Group: "g", For: WaitSyncs, Member: "", Until: start.Add(36 * time.Second)}, {Group: "g", For: WaitSync, Member: b, Until: start.Add(36 * time.Second)}}, r.state.Waits())
 	r.sync(a, 1, nil)
 	require.Empty(t, r.state.Waits())
 	r.join(a)
-	require.Equal(t, []Wait{{"g", WaitRebalance, "", start.Add(36 * time.Second)}, {"g", WaitJoin, a, start.Add(36 * time.Second)}}, r.state.Waits())
+	require.Equal(t, []Wait{{Group: "g", For: WaitRebalance, Member: "", Until: start.Add(36 * time.Second)}, {Group: "g", For: WaitJoin, Member: a, Until: start.Add(36 * time.Second)}}, r.state.Waits())
 	r.restart()
 	require.Empty(t, r.state.Waits())
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -18,7 +19,7 @@ import (
 // crowd is consumers that heartbeat as often as they are told to, and at once when they have given something up.
 type crowd struct {
 	*rig
-	members []*consumer
+	members []*consumerClient
 	due     []time.Time
 }
 
@@ -64,7 +65,7 @@ func (c *crowd) settle() time.Duration {
 	c.t.Helper()
 	start := c.now
 	for range 10_000 {
-		if g := c.state.consumer("g"); g != nil && g.StateName() == consumerStable && len(g.members) == len(c.members) && c.know() {
+		if g := c.state.consumer("g"); g != nil && g.StateName() == consumerStable && len(g.Members) == len(c.members) && c.know() {
 			return c.now.Sub(start)
 		}
 		c.beatNext()
@@ -76,7 +77,7 @@ func (c *crowd) settle() time.Duration {
 func (c *crowd) know() bool {
 	g := c.state.consumer("g")
 	for _, m := range c.members {
-		if m.epoch != g.targetEpoch || len(m.has) != assignmentOf(g.members[m.id].assigned).Size() {
+		if m.epoch != g.TargetEpoch || len(m.has) != g.Members[m.id].Assigned.Assignment().Size() {
 			return false
 		}
 	}
@@ -105,7 +106,7 @@ func BenchmarkConsumersJoin(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		s := NewState(benchEnvironment(b), 0, metadata.Empty())
-		d := metadata.NewDelta(s.image)
+		d := metadata.NewDelta(s.Image)
 		id := topicID("a")
 		require.NoError(b, d.Replay(1, 1, &metadata.TopicRecord{Name: "a", TopicId: id}))
 		for p := range int32(100) {
@@ -125,11 +126,11 @@ func BenchmarkConsumersJoin(b *testing.B) {
 			}
 			return r.Replies[0].Response.(*kmsg.ConsumerGroupHeartbeatResponse)
 		}
-		crowd := make([]*consumer, 50)
+		crowd := make([]*consumerClient, 50)
 		for i := range crowd {
-			crowd[i] = &consumer{group: "g", id: fmt.Sprintf("m%02d", i), topics: []string{"a"}, timeoutMs: 300_000, version: 1, has: map[partitionID]bool{}}
+			crowd[i] = &consumerClient{group: "g", id: fmt.Sprintf("m%02d", i), topics: []string{"a"}, timeoutMs: 300_000, version: 1, has: map[partitionID]bool{}}
 		}
-		for s.consumer("g") == nil || s.consumer("g").StateName() != consumerStable || len(s.consumer("g").members) < len(crowd) {
+		for s.consumer("g") == nil || s.consumer("g").StateName() != consumerStable || len(s.consumer("g").Members) < len(crowd) {
 			for _, c := range crowd {
 				resp := carry(c.request())
 				require.Zero(b, resp.ErrorCode)
@@ -152,7 +153,7 @@ func benchEnvironment(b *testing.B) *Environment {
 func BenchmarkAssignmentOfManyTopics(b *testing.B) {
 	s := NewState(benchEnvironment(b), 0, metadata.Empty())
 	names := make([]string, 5000)
-	d := metadata.NewDelta(s.image)
+	d := metadata.NewDelta(s.Image)
 	for i := range names {
 		names[i] = fmt.Sprintf("%04d-the-usual-length-of-a-name", i)
 		require.NoError(b, d.Replay(1, 1, &metadata.TopicRecord{Name: names[i], TopicId: topicID(names[i])}))
@@ -160,16 +161,16 @@ func BenchmarkAssignmentOfManyTopics(b *testing.B) {
 	}
 	d.At(3, 1, 0)
 	s.NewImage(d.Apply(), d, time.Unix(1, 0))
-	g := newConsumerGroup("g", s.topicIndex)
+	g := s.consumers().New("g", s.topicIndex)
 	for i := range 200 {
-		m := newConsumerMember(fmt.Sprint("m", i))
-		m.topics = distinctTopics(names)
-		g.put(m)
+		m := g.MemberOrNew(fmt.Sprint("m", i))
+		m.Topics = membership.DistinctTopics(names)
+		g.Put(m)
 	}
-	m := g.members["m0"]
+	m := g.Members["m0"]
 	b.ReportAllocs()
 	for b.Loop() {
-		_, _, err := s.decide(g, time.Unix(2, 0)).assign(2, m, m, false)
+		_, _, err := g.UpdateTarget(s.Decide("g", time.Unix(2, 0)), 2, m, m, false)
 		require.NoError(b, err)
 	}
 }

@@ -83,7 +83,7 @@ func TestConsumerSessionsExpire(t *testing.T) {
 		two.beat()
 		r.advance(time.Second)
 	}
-	require.Len(t, r.state.consumer("g").members, 1)
+	require.Len(t, r.state.consumer("g").Members, 1)
 	r.settle848(two)
 	require.Equal(t, "a0 a1 a2 a3", two.holds())
 	r.advance(46 * time.Second)
@@ -116,10 +116,10 @@ func TestFencingIsRetriedWhenTheLogRefusesIt(t *testing.T) {
 		r.refuse = kerr.NotEnoughReplicas
 		r.advance(fenceAgain - time.Millisecond)
 	}
-	require.Len(t, r.state.consumer("g").members, 2)
+	require.Len(t, r.state.consumer("g").Members, 2)
 	r.refuse = nil
 	r.advance(fenceAgain)
-	require.Len(t, r.state.consumer("g").members, 1)
+	require.Len(t, r.state.consumer("g").Members, 1)
 	r.settle848(two)
 	require.Equal(t, "a0 a1 a2 a3", two.holds())
 }

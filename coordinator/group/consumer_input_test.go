@@ -90,7 +90,7 @@ func TestFencedConsumerJoinsAgainWithEpochZero(t *testing.T) {
 	one, two := r.consumer("g", "m1", "a"), r.consumer("g", "m2", "a")
 	r.settle848(one, two)
 	one.epoch, one.has = 0, map[partitionID]bool{}
-	epoch := r.state.consumer("g").epoch
+	epoch := r.state.consumer("g").Epoch
 	one.beat()
 	require.Equal(t, "a0 a1", one.holds())
 	require.Equal(t, epoch, one.epoch, "nothing changed")
@@ -100,10 +100,10 @@ func TestFencedConsumerJoinsAgainWithEpochZero(t *testing.T) {
 	r.advance(2 * time.Second)
 	three.beat()
 	two.take(two.send(two.request()))
-	require.Equal(t, memberUnrevoked, r.state.consumer("g").members["m2"].state)
+	require.Equal(t, memberUnrevoked, r.state.consumer("g").Members["m2"].State)
 	two.epoch, two.has = 0, map[partitionID]bool{}
 	two.beat()
-	require.Equal(t, memberStable, r.state.consumer("g").members["m2"].state)
+	require.Equal(t, memberStable, r.state.consumer("g").Members["m2"].State)
 }
 
 func TestConsumerGroupIsFull(t *testing.T) {
@@ -134,7 +134,7 @@ func TestStaticMemberRejoinsAFullConsumerGroup(t *testing.T) {
 	again.goAway()
 	require.Equal(t, kerr.GroupMaxSizeReached, codeOf(r.joined(r.join("", instance("i3"), owning("a"))).ErrorCode))
 	require.Zero(t, r.joined(r.join("", instance("i1"), owning("a"))).ErrorCode)
-	require.Len(t, r.state.consumer("g").members, 2)
+	require.Len(t, r.state.consumer("g").Members, 2)
 }
 
 // Extreme timeouts neither overflow nor set a timer in the past.
@@ -152,7 +152,7 @@ func TestExtremeTimeoutsOfConsumers(t *testing.T) {
 				require.False(t, when.Before(r.now), "%v is set into the past", timer)
 			}
 			r.advance(time.Second)
-			require.Equal(t, ms > 0, r.state.consumer("g").members["m1"] != nil)
+			require.Equal(t, ms > 0, r.state.consumer("g").Members["m1"] != nil)
 		})
 	}
 }
@@ -175,9 +175,9 @@ func TestRegexesAreResolvedInTurns(t *testing.T) {
 	r.topics(topics)
 	m := r.regexConsumer("m1", "topic-.*|(x{100}){5}"+strings.Repeat("y", 10000))
 	m.beat()
-	require.NotNil(t, r.state.consumer("g").resolution)
+	require.NotNil(t, r.state.consumer("g").Resolution)
 	turns := 0
-	for ; r.state.consumer("g").resolution != nil; turns++ {
+	for ; r.state.consumer("g").Resolution != nil; turns++ {
 		for timer := range r.timers {
 			if timer.Kind == timerRegexRefresh {
 				delete(r.timers, timer)
@@ -187,7 +187,7 @@ func TestRegexesAreResolvedInTurns(t *testing.T) {
 		require.Less(t, turns, 100)
 	}
 	require.Greater(t, turns, 3)
-	require.Len(t, r.state.consumer("g").resolved[*m.regex].topics, 20)
+	require.Len(t, r.state.consumer("g").Resolved[*m.regex].Topics, 20)
 	r.advance(2 * time.Second)
 	m.beat()
 	require.Len(t, m.has, 20)
@@ -202,21 +202,21 @@ func TestManyRegexesAreResolvedOneAfterTheOther(t *testing.T) {
 		m.beat()
 	}
 	g := r.state.consumer("g")
-	require.NotNil(t, g.resolution)
+	require.NotNil(t, g.Resolution)
 	timer := coordinator.Timer{Kind: timerRegexRefresh, Group: "g"}
 	turns := 0
-	for ; g.resolution != nil; turns++ {
-		before := g.resolution.at
+	for ; g.Resolution != nil; turns++ {
+		before := g.Resolution.At
 		delete(r.timers, timer)
 		r.apply(0, r.state.Expired(timer, r.now))
-		if g.resolution != nil {
-			require.LessOrEqual(t, g.resolution.at-before, 1, "patterns compiled in a turn")
+		if g.Resolution != nil {
+			require.LessOrEqual(t, g.Resolution.At-before, 1, "patterns compiled in a turn")
 		}
 	}
 	require.GreaterOrEqual(t, turns, 49)
-	require.Len(t, g.resolved, 50)
-	for _, to := range g.resolved {
-		require.Equal(t, []string{"a"}, to.topics)
+	require.Len(t, g.Resolved, 50)
+	for _, to := range g.Resolved {
+		require.Equal(t, []string{"a"}, to.Topics)
 	}
 }
 
@@ -228,14 +228,14 @@ func TestRegexResolutionIsRetriedAfterARefusedAppend(t *testing.T) {
 	r.refuse = kerr.MessageTooLarge
 	r.advance(0)
 	g := r.state.consumer("g")
-	require.Nil(t, g.resolution)
-	require.Empty(t, g.resolved)
+	require.Nil(t, g.Resolution)
+	require.Empty(t, g.Resolved)
 	r.advance(5 * time.Second)
 	m.beat()
-	require.Nil(t, g.resolution)
+	require.Nil(t, g.Resolution)
 	r.advance(6 * time.Second)
 	m.beat()
-	require.NotNil(t, g.resolution)
+	require.NotNil(t, g.Resolution)
 	r.advance(0)
 	m.beat()
 	require.Len(t, m.has, 4)
@@ -243,11 +243,11 @@ func TestRegexResolutionIsRetriedAfterARefusedAppend(t *testing.T) {
 	m.regex, m.epoch = new("a|b"), 0
 	r.advance(11 * time.Second)
 	m.beat()
-	g.resolution.size = maxResolution
+	g.Resolution.Size = maxResolution
 	r.advance(0)
-	require.Nil(t, g.resolved["a|b"])
+	require.Nil(t, g.Resolved["a|b"])
 	r.advance(11 * time.Second)
 	m.beat()
 	r.advance(0)
-	require.NotNil(t, g.resolved["a|b"])
+	require.NotNil(t, g.Resolved["a|b"])
 }

@@ -27,7 +27,7 @@ func TestAssignmentWaitsForItsInterval(t *testing.T) {
 
 	r.groupConfig("g", "consumer.assignment.interval.ms", "0")
 	r.consumer("g", "m4", "a").beat()
-	require.Equal(t, int32(5), r.state.consumer("g").targetEpoch)
+	require.Equal(t, int32(5), r.state.consumer("g").TargetEpoch)
 }
 
 // A clock that goes back, or a coordinator before this one whose clock was ahead, stops neither assignments nor regular
@@ -90,7 +90,7 @@ func TestGroupConfigsCount(t *testing.T) {
 	r.advance(59 * time.Second)
 	require.Zero(t, m.send(m.request()).ErrorCode)
 	r.advance(61 * time.Second)
-	require.Empty(t, r.state.consumer("g").members)
+	require.Empty(t, r.state.consumer("g").Members)
 }
 
 func TestConsumersFollowTopics(t *testing.T) {
@@ -135,13 +135,13 @@ func TestPreferredAssignorCounts(t *testing.T) {
 	require.Equal(t, "range", r.state.describeConsumer("g").AssignorName)
 
 	// Another wish moves the group epoch, though nothing else changed (4.4).
-	uniform, epoch := "uniform", r.state.consumer("g").epoch
-	for _, c := range []*consumer{one, two} {
+	uniform, epoch := "uniform", r.state.consumer("g").Epoch
+	for _, c := range []*consumerClient{one, two} {
 		req := c.request()
 		req.ServerAssignor = &uniform
 		c.take(c.send(req))
 	}
-	require.Greater(t, r.state.consumer("g").epoch, epoch)
+	require.Greater(t, r.state.consumer("g").Epoch, epoch)
 	require.Equal(t, "uniform", r.state.describeConsumer("g").AssignorName)
 }
 

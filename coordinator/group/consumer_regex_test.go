@@ -10,7 +10,7 @@ import (
 	"github.com/dohle-io/dohle/coordinator"
 )
 
-func (r *rig) regexConsumer(id, pattern string, topics ...string) *consumer {
+func (r *rig) regexConsumer(id, pattern string, topics ...string) *consumerClient {
 	c := r.consumer("g", id, topics...)
 	c.regex = &pattern
 	return c
@@ -42,7 +42,7 @@ func TestRegexFindsNewTopics(t *testing.T) {
 	r.topics(map[string]int32{"ax": 1})
 	m.beat()
 	r.advance(0)
-	require.Equal(t, []string{"a"}, r.state.consumer("g").resolved["a.*"].topics, "not within 10 s of the last time")
+	require.Equal(t, []string{"a"}, r.state.consumer("g").Resolved["a.*"].Topics, "not within 10 s of the last time")
 	r.advance(10 * time.Second)
 	m.beat()
 	r.advance(0)
@@ -70,11 +70,11 @@ func TestRegexIsDeletedWithItsLastMember(t *testing.T) {
 	r.settle848(one, two, three)
 	require.Equal(t, "b0 b1", three.holds())
 	one.leave()
-	require.Contains(t, r.state.consumer("g").resolved, "a")
+	require.Contains(t, r.state.consumer("g").Resolved, "a")
 	n := len(r.log)
 	two.leave()
 	require.Contains(t, r.trace(n), "regular_expression a -")
-	require.NotContains(t, r.state.consumer("g").topics, "a")
+	require.NotContains(t, r.state.consumer("g").Topics, "a")
 
 	// Another pattern replaces the old one, which is deleted.
 	three.epoch, three.regex = 0, one.regex
@@ -99,7 +99,7 @@ func TestRegexWithNames(t *testing.T) {
 	one.epoch, one.regex = 0, &none
 	r.settle848(one, two)
 	require.Equal(t, "a0 a1 a2 a3", one.holds())
-	require.Empty(t, r.state.consumer("g").resolved)
+	require.Empty(t, r.state.consumer("g").Resolved)
 }
 
 func TestRegexIsResolvedAgainAfterARestart(t *testing.T) {
@@ -139,12 +139,12 @@ func TestRegexesAreResolvedForTheMemberThatStartsIt(t *testing.T) {
 	r.topics(map[string]int32{"secret": 1})
 	one, all := r.regexConsumer("m1", "a|s.*"), r.regexConsumer("m2", "a|s.*")
 	one.by.MayDescribe = func(topic string) bool { return topic == "a" }
-	refresh := func(first, second *consumer) []string {
+	refresh := func(first, second *consumerClient) []string {
 		r.advance(21 * time.Second)
 		first.beat()
 		second.beat()
 		r.advance(0)
-		return r.state.consumer("g").resolved["a|s.*"].topics
+		return r.state.consumer("g").Resolved["a|s.*"].Topics
 	}
 	require.Equal(t, []string{"a"}, refresh(one, all))
 	require.Equal(t, []string{"a", "secret"}, refresh(all, one))

@@ -15,22 +15,22 @@ import (
 	"github.com/dohle-io/dohle/protocol"
 )
 
-// hard returns the group's persisted state as text, to compare it with the state after a replay of the log.
-func (g *consumerGroup) hard() string {
+// hardConsumer returns the group's persisted state as text, to compare it with the state after a replay of the log.
+func hardConsumer(g *consumerGroup) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "consumer epoch=%d hash=%d target=%d@%d old=%v state=%s\n", g.epoch, g.metadataHash, g.targetEpoch, g.targetAt, g.oldMetadata, g.StateName())
-	for _, id := range sortedKeys(g.members) {
-		m := g.members[id]
-		fmt.Fprintf(&b, "  member %s %d/%d state=%d instance=%s rack=%s %dms %s%s topics=%q regex=%q assignor=%s has=%v revokes=%v classic=%+v\n", id, m.epoch, m.previous, m.state,
-			text(m.instance), text(m.rack), m.rebalanceMs, m.client, m.host, m.topics, m.pattern(), text(m.assignor), m.assigned, m.revoking, m.classic)
+	fmt.Fprintf(&b, "consumer epoch=%d hash=%d target=%d@%d old=%v state=%s\n", g.Epoch, g.MetadataHash, g.TargetEpoch, g.TargetAt, g.OldMetadata, g.StateName())
+	for _, id := range sortedKeys(g.Members) {
+		m := g.Members[id]
+		fmt.Fprintf(&b, "  member %s %d/%d state=%d instance=%s rack=%s %dms %s%s topics=%q regex=%q assignor=%s has=%v revokes=%v classic=%+v\n", id, m.Epoch, m.Previous, m.State,
+			text(m.Instance), text(m.Rack), m.RebalanceMs, m.Client, m.Host, m.Topics, m.Details.Pattern(), text(m.Details.Assignor), m.Assigned, m.Revoking, m.Details.Classic)
 	}
-	for _, id := range sortedKeys(g.target) {
-		fmt.Fprintf(&b, "  target %s %v\n", id, g.target[id])
+	for _, id := range sortedKeys(g.Target) {
+		fmt.Fprintf(&b, "  target %s %v\n", id, g.Target[id])
 	}
-	for _, p := range sortedKeys(g.resolved) {
-		fmt.Fprintf(&b, "  regex %s %+v\n", p, *g.resolved[p])
+	for _, p := range sortedKeys(g.Resolved) {
+		fmt.Fprintf(&b, "  regex %s %+v\n", p, *g.Resolved[p])
 	}
-	fmt.Fprintf(&b, "  derived %v %v %v %v %d %v %v", g.instances, g.topics, g.patterns, g.assignors, g.classics, g.protocols, g.owners)
+	fmt.Fprintf(&b, "  derived %v %v %v %v %d %v %v", g.Instances, g.Topics, g.Patterns, g.Assignors, g.Classics, g.Protocols, g.Owners)
 	return b.String()
 }
 
@@ -41,8 +41,8 @@ func text(s *string) string {
 	return *s
 }
 
-// consumer is a client of the consumer protocol with the state from its last responses.
-type consumer struct {
+// consumerClient is a client of the consumer protocol with the state from its last responses.
+type consumerClient struct {
 	r         *rig
 	group, id string
 	instance  *string
@@ -59,12 +59,12 @@ type consumer struct {
 	by        Caller
 }
 
-func (r *rig) consumer(group, id string, topics ...string) *consumer {
-	return &consumer{r: r, group: group, id: id, topics: topics, timeoutMs: 300_000, version: 1, has: map[partitionID]bool{},
+func (r *rig) consumer(group, id string, topics ...string) *consumerClient {
+	return &consumerClient{r: r, group: group, id: id, topics: topics, timeoutMs: 300_000, version: 1, has: map[partitionID]bool{},
 		by: Caller{ClientID: "client", Host: "/127.0.0.1"}}
 }
 
-func (c *consumer) request() *kmsg.ConsumerGroupHeartbeatRequest {
+func (c *consumerClient) request() *kmsg.ConsumerGroupHeartbeatRequest {
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	req.Version, req.Group, req.MemberID, req.MemberEpoch, req.InstanceID = c.version, c.group, c.id, c.epoch, c.instance
 	req.RebalanceTimeoutMillis = -1
@@ -80,7 +80,7 @@ func (c *consumer) request() *kmsg.ConsumerGroupHeartbeatRequest {
 	return req
 }
 
-func (c *consumer) owned() []kmsg.ConsumerGroupHeartbeatRequestTopic {
+func (c *consumerClient) owned() []kmsg.ConsumerGroupHeartbeatRequestTopic {
 	epochs := map[protocol.UUID]map[int32]int32{}
 	for p := range c.has {
 		if epochs[p.topic] == nil {
@@ -90,13 +90,13 @@ func (c *consumer) owned() []kmsg.ConsumerGroupHeartbeatRequestTopic {
 	}
 	list := []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, t := range holdingOf(epochs) {
-		list = append(list, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.topic, Partitions: t.partitions})
+		list = append(list, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.Topic, Partitions: t.Partitions})
 	}
 	return list
 }
 
 // beat sends a heartbeat, which must succeed, and applies the response. The client revokes partitions at once.
-func (c *consumer) beat() *kmsg.ConsumerGroupHeartbeatResponse {
+func (c *consumerClient) beat() *kmsg.ConsumerGroupHeartbeatResponse {
 	c.r.t.Helper()
 	resp := c.send(c.request())
 	require.Zero(c.r.t, resp.ErrorCode, "%s: %s", c.id, text(resp.ErrorMessage))
@@ -106,7 +106,7 @@ func (c *consumer) beat() *kmsg.ConsumerGroupHeartbeatResponse {
 }
 
 // take stores a response; adopt applies its assignment.
-func (c *consumer) take(resp *kmsg.ConsumerGroupHeartbeatResponse) {
+func (c *consumerClient) take(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	c.epoch, c.interval = resp.MemberEpoch, resp.HeartbeatIntervalMillis
 	if resp.MemberID != nil {
 		c.id = *resp.MemberID
@@ -116,7 +116,7 @@ func (c *consumer) take(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	}
 }
 
-func (c *consumer) adopt() {
+func (c *consumerClient) adopt() {
 	if !c.told {
 		return
 	}
@@ -128,7 +128,7 @@ func (c *consumer) adopt() {
 	}
 }
 
-func (c *consumer) send(req *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+func (c *consumerClient) send(req *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
 	c.r.t.Helper()
 	return c.r.beat(c.by, req)
 }
@@ -146,7 +146,7 @@ func (r *rig) beat(by Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.Con
 }
 
 // refused sends a request that must fail, and returns the error.
-func (c *consumer) refused(change func(*kmsg.ConsumerGroupHeartbeatRequest)) (code int16, message string) {
+func (c *consumerClient) refused(change func(*kmsg.ConsumerGroupHeartbeatRequest)) (code int16, message string) {
 	c.r.t.Helper()
 	req := c.request()
 	if change != nil {
@@ -160,7 +160,7 @@ func (c *consumer) refused(change func(*kmsg.ConsumerGroupHeartbeatRequest)) (co
 	return resp.ErrorCode, text(resp.ErrorMessage)
 }
 
-func (c *consumer) leave() *kmsg.ConsumerGroupHeartbeatResponse {
+func (c *consumerClient) leave() *kmsg.ConsumerGroupHeartbeatResponse {
 	c.r.t.Helper()
 	req := c.request()
 	req.MemberEpoch, req.SubscribedTopicNames = epochLeave, nil
@@ -171,7 +171,7 @@ func (c *consumer) leave() *kmsg.ConsumerGroupHeartbeatResponse {
 }
 
 // holds returns a member's partitions as "a0 a1 b0".
-func (c *consumer) holds() string {
+func (c *consumerClient) holds() string {
 	var list []string
 	for p := range c.has {
 		name, _, _ := strings.Cut(string(p.topic[:]), "\x00")
@@ -182,7 +182,7 @@ func (c *consumer) holds() string {
 }
 
 // settle848 sends heartbeats of all members in turn, one second apart, until nothing changes.
-func (r *rig) settle848(members ...*consumer) {
+func (r *rig) settle848(members ...*consumerClient) {
 	r.t.Helper()
 	for range 50 {
 		before := len(r.log)

@@ -26,7 +26,7 @@ type simulated struct {
 }
 
 type simulatedMember struct {
-	*consumer
+	*consumerClient
 	alive     bool
 	lastHeard time.Time // when an answer last came: a client without one for a session stops reading
 }
@@ -60,11 +60,11 @@ func simulate(t *testing.T, seed uint64, steps int) {
 	}
 	// It heals: everybody who is alive settles, everything is read.
 	s.flight = nil
-	var alive []*consumer
+	var alive []*consumerClient
 	instances := map[string]bool{}
 	for _, m := range s.members {
 		if m.alive && (m.instance == nil || !instances[*m.instance]) {
-			alive = append(alive, m.consumer)
+			alive = append(alive, m.consumerClient)
 			if m.instance != nil {
 				instances[*m.instance] = true
 			}
@@ -147,7 +147,7 @@ func (s *simulated) withMember(do func(*simulatedMember)) {
 func (s *simulated) join() {
 	topics := [][]string{{"a", "b", "t0"}, {"a", "b", "t0"}, {"a"}, {"b", "t1", "t2"}}[s.rng.IntN(4)]
 	s.next++
-	m := &simulatedMember{consumer: s.consumer("g", fmt.Sprint("m", s.next), topics...), alive: true, lastHeard: s.now}
+	m := &simulatedMember{consumerClient: s.consumer("g", fmt.Sprint("m", s.next), topics...), alive: true, lastHeard: s.now}
 	m.timeoutMs = 5000 + s.rng.Int32N(20000)
 	if s.regex && s.rng.IntN(2) == 0 {
 		pattern := []string{"a|t.*", "[ab]"}[s.rng.IntN(2)]
@@ -218,7 +218,7 @@ func (s *simulated) check() {
 	}
 	reads := map[partitionID]string{}
 	for _, m := range s.members {
-		if !m.alive || s.now.Sub(m.lastHeard) >= 45*time.Second || g.members[m.id] == nil {
+		if !m.alive || s.now.Sub(m.lastHeard) >= 45*time.Second || g.Members[m.id] == nil {
 			continue
 		}
 		for p := range m.has {
@@ -229,19 +229,19 @@ func (s *simulated) check() {
 	}
 	// And so does the coordinator's own view.
 	owners := map[partitionID]string{}
-	for id, m := range g.members {
-		for _, h := range []holding{m.assigned, m.revoking} {
+	for id, m := range g.Members {
+		for _, h := range []holding{m.Assigned, m.Revoking} {
 			for _, t := range h {
-				for _, p := range t.partitions {
-					other, taken := owners[partitionID{t.topic, p}]
-					require.False(s.t, taken, "%s and %s have %v-%d", other, id, t.topic, p)
-					owners[partitionID{t.topic, p}] = id
-					require.Equal(s.t, m.epoch, g.owner(t.topic, p))
+				for _, p := range t.Partitions {
+					other, taken := owners[partitionID{t.Topic, p}]
+					require.False(s.t, taken, "%s and %s have %v-%d", other, id, t.Topic, p)
+					owners[partitionID{t.Topic, p}] = id
+					require.Equal(s.t, m.Epoch, g.Owner(t.Topic, p))
 				}
 			}
 		}
 	}
-	require.Len(s.t, g.owners, len(owners))
+	require.Len(s.t, g.Owners, len(owners))
 }
 
 // compacted is the log as the cleaner may leave it: of the records below limit only the last of each key, without

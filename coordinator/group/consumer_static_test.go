@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func (r *rig) staticConsumer(id, instance string, topics ...string) *consumer {
+func (r *rig) staticConsumer(id, instance string, topics ...string) *consumerClient {
 	c := r.consumer("g", id, topics...)
 	c.instance = &instance
 	return c
 }
 
 // goAway is what a static consumer sends when it closes: it will be back.
-func (c *consumer) goAway() *kmsg.ConsumerGroupHeartbeatResponse {
+func (c *consumerClient) goAway() *kmsg.ConsumerGroupHeartbeatResponse {
 	c.r.t.Helper()
 	req := c.request()
 	req.MemberEpoch = epochLeaveStatic
@@ -94,7 +94,7 @@ func TestStaticConsumerLeavesForGood(t *testing.T) {
 	one := r.staticConsumer("m1", "i1", "a")
 	one.beat()
 	one.leave()
-	require.Empty(t, r.state.consumer("g").instances)
+	require.Empty(t, r.state.consumer("g").Instances)
 	r.staticConsumer("m2", "i1", "a").beat()
 }
 
@@ -108,7 +108,7 @@ func TestStaticConsumerChangesItsSubscriptionWhenItComesBack(t *testing.T) {
 	again := r.staticConsumer("m2", "i1", "b")
 	again.beat()
 	require.Equal(t, "b0 b1", again.holds())
-	require.Len(t, r.state.consumer("g").members, 1)
+	require.Len(t, r.state.consumer("g").Members, 1)
 }
 
 // A member that joins again under another instance id gives the first one back.
@@ -119,7 +119,7 @@ func TestStaticConsumerChangesItsInstance(t *testing.T) {
 	m.beat()
 	m.epoch, m.instance = 0, new("j")
 	m.beat()
-	require.Equal(t, map[string]string{"j": "m1"}, r.state.consumer("g").instances)
+	require.Equal(t, map[string]string{"j": "m1"}, r.state.consumer("g").Instances)
 	other := r.consumer("g", "m2", "a")
 	other.instance = new("i")
 	r.advance(2 * time.Second)
@@ -127,5 +127,5 @@ func TestStaticConsumerChangesItsInstance(t *testing.T) {
 	require.Len(t, other.has, 2)
 	require.Equal(t, r.state.hard(), r.compacted(len(r.log), true).hard())
 	m.leave()
-	require.Equal(t, map[string]string{"i": "m2"}, r.state.consumer("g").instances)
+	require.Equal(t, map[string]string{"i": "m2"}, r.state.consumer("g").Instances)
 }

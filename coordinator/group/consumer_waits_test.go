@@ -20,7 +20,7 @@ func TestConsumerWaitsAreNamed(t *testing.T) {
 	two.beat()
 	require.Equal(t, []Wait{{Group: "g", For: WaitReconcile, Member: "m1"}, {Group: "g", For: WaitRelease, Member: "m2"}}, r.state.Waits())
 	one.take(one.send(one.request()))
-	require.Equal(t, []Wait{{"g", WaitRevoke, "m1", r.now.Add(300 * time.Second)}, {Group: "g", For: WaitRelease, Member: "m2"}}, r.state.Waits())
+	require.Equal(t, []Wait{{Group: "g", For: WaitRevoke, Member: "m1", Until: r.now.Add(300 * time.Second)}, {Group: "g", For: WaitRelease, Member: "m2"}}, r.state.Waits())
 	one.adopt()
 	one.beat()
 	require.Equal(t, []Wait{{Group: "g", For: WaitReconcile, Member: "m2"}}, r.state.Waits(), "what it should have is free")

@@ -5,7 +5,6 @@ import (
 	"net"
 	"sync/atomic"
 
-	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -38,22 +37,6 @@ type Coordinator struct {
 	topic      protocol.UUID // id of __consumer_offsets when partitions was set; used only by Publish
 	image      atomic.Pointer[metadata.Image]
 }
-
-// Caller identifies the client of a request.
-type Caller struct {
-	ClientID string // "" when the header had none
-	Host     string // as Kafka shows it: "/127.0.0.1"
-
-	// MayDescribe reports whether the client may know of a topic; nil: of every one. It is also called after the request.
-	MayDescribe func(topic string) bool
-
-	// Grow reserves memory for bytes of the answer. When it returns false, the rest of what was asked is refused. A request of 1 MB may name
-	// the same large group hundreds of thousands of times. nil: there is always enough.
-	Grow func(bytes int) bool
-}
-
-// fits reserves memory for a part of the answer.
-func (c Caller) fits(part any) bool { return c.Grow == nil || c.Grow(protocol.MemoryOf(part)) }
 
 // NewCaller returns the Caller for a connection's client id and address.
 func NewCaller(clientID string, addr net.Addr) Caller {
@@ -119,6 +102,3 @@ func ask[P kmsg.Response](ctx context.Context, c *Coordinator, group string, ref
 	resp := c.shards.Ask(ctx, c.PartitionFor(group), func(e *kerr.Error) kmsg.Response { return refuse(e.Code) }, decide)
 	return resp.(P)
 }
-
-// logger returns the logger for events of groups.
-func (s *State) logger() *zerolog.Logger { return &s.env.Log }

@@ -29,7 +29,7 @@ func (c *Coordinator) DescribeGroups(ctx context.Context, by Caller, req *kmsg.D
 		one := ask(ctx, c, id, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
 			return t.Answer(&kmsg.DescribeGroupsResponse{Groups: []kmsg.DescribeGroupsResponseGroup{s.describe(req.Version, id)}})
 		})
-		if !by.fits(&one.Groups[0]) {
+		if !by.Fits(&one.Groups[0]) {
 			one = refuse(kerr.InvalidRequest.Code)
 		}
 		one.Groups[0].Group = id

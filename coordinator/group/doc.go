@@ -8,19 +8,17 @@
 //
 // Files:
 //
-//	coordinator.go                  the methods that other packages call
-//	state.go, replay.go, timers.go  the state of a partition, its records and timers
-//	group.go                        what all types of groups have in common
-//	classic*.go, consumer*.go       the two types of groups, one file per request or step
-//	migration.go, embedded.go       conversion between the types, and decoding of what classic consumers send
-//	offset*.go                      committed offsets
-//	list.go, describe.go, classic_view.go, consumer_describe.go, delete.go   administration of groups
-//	snapshot.go, waits.go           the state of groups for tests and operators
+//	coordinator.go         the methods that other packages call
+//	state.go, replay.go    the state of a partition and its records
+//	kinds.go               the table of the kinds of group
+//	classic*.go            classic groups, one file per request or step
+//	consumer.go            the requests of consumer groups
+//	migration.go           conversion between classic and consumer groups
+//	offset*.go             committed offsets
+//	list.go, describe.go, delete.go   administration of groups
+//	snapshot.go, waits.go  the state of groups for tests and operators
 //
-// The heartbeat of a consumer group is handled in this order: consumer_heartbeat.go (the request), consumer_join.go
-// (finds or creates the member), consumer_subscription.go and consumer_regex.go (its subscription), consumer_target.go
-// (the target assignment), consumer_reconcile.go (the partitions that the member may have now). consumer_classic.go
-// does the same for members that use the classic protocol.
+// Kinds other than classic groups are decided in packages of their own. Package membership has what they share.
 //
 // Invariants.
 //   - Handlers validate, then return records; they do not change hard state. Replaying the log into an empty State gives an

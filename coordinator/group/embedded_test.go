@@ -12,9 +12,9 @@ func TestEmbeddedAssignmentNamesATopicTwice(t *testing.T) {
 	r := newConsumerRig(t, nil)
 	a, err := readAssignment([]byte(embedded("a", 0, 1)))
 	require.NoError(t, err)
-	require.Equal(t, []namedPartitions{{"a", []int32{0, 1}}}, a.topics)
-	a.topics = append(a.topics, namedPartitions{"gone", []int32{1}}, namedPartitions{"a", []int32{3, 2, 3}})
-	require.Equal(t, assign.Assignment{{Topic: topicID("a"), Partitions: []int32{2, 3}}}, r.state.assignmentByNames(a.topics))
+	require.Equal(t, []namedPartitions{{Topic: "a", Partitions: []int32{0, 1}}}, a.Topics)
+	a.Topics = append(a.Topics, namedPartitions{Topic: "gone", Partitions: []int32{1}}, namedPartitions{Topic: "a", Partitions: []int32{3, 2, 3}})
+	require.Equal(t, assign.Assignment{{Topic: topicID("a"), Partitions: []int32{2, 3}}}, r.state.consumers().New("g", nil).AssignmentByNames(a.Topics))
 }
 
 // FuzzEmbedded decodes subscriptions and assignments of clients. It must not panic, and must not allocate much more
@@ -29,13 +29,13 @@ func FuzzEmbedded(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		weigh := func(list []namedPartitions) (n int) {
 			for _, p := range list {
-				n += 6 + len(p.topic) + 4*len(p.partitions)
+				n += 6 + len(p.Topic) + 4*len(p.Partitions)
 			}
 			return n
 		}
 		s, err := readSubscription(b)
-		size := weigh(s.owned)
-		for _, topic := range s.topics {
+		size := weigh(s.Owned)
+		for _, topic := range s.Topics {
 			size += 2 + len(topic)
 		}
 		require.LessOrEqual(t, size, len(b))
@@ -43,6 +43,6 @@ func FuzzEmbedded(f *testing.F) {
 			require.True(t, known, "a consumer group reads what a classic group does not")
 		}
 		a, _ := readAssignment(b)
-		require.LessOrEqual(t, weigh(a.topics), len(b))
+		require.LessOrEqual(t, weigh(a.Topics), len(b))
 	})
 }

@@ -9,6 +9,9 @@ import (
 func (s *State) hard() string {
 	var b strings.Builder
 	for _, id := range sortedKeys(s.groups) {
+		if g := s.consumer(id); g != nil {
+			fmt.Fprintf(&b, "%s %s\n", id, hardConsumer(g))
+		}
 		if h, ok := s.groups[id].(interface{ hard() string }); ok {
 			if text := h.hard(); text != "" { // empty for a group that has only offsets
 				fmt.Fprintf(&b, "%s %s\n", id, text)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 )
 
 // ListGroups answers key 16, v0-5, with the groups of all partitions that this node leads. While one of them is
@@ -55,7 +56,7 @@ func (f listFilter) keeps(g Group) bool {
 
 func (s *State) list(f listFilter) []kmsg.ListGroupsResponseGroup {
 	list := make([]kmsg.ListGroupsResponseGroup, 0, len(s.groups))
-	for _, id := range sortedKeys(s.groups) {
+	for _, id := range membership.SortedKeys(s.groups) {
 		if g := s.groups[id]; f.keeps(g) {
 			list = append(list, kmsg.ListGroupsResponseGroup{Group: id, ProtocolType: g.ProtocolType(), GroupState: g.StateName(), GroupType: string(g.Kind())})
 		}

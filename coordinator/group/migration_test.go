@@ -147,7 +147,7 @@ func TestUpgradeMakesWaitingClassicMembersJoinAgain(t *testing.T) {
 	r.parked(waiting)
 	r.consumer("g", "m", "a").beat()
 	require.Equal(t, kerr.RebalanceInProgress.Code, r.joined(waiting).ErrorCode)
-	require.ElementsMatch(t, []string{old, second, "m"}, sortedKeys(r.state.consumer("g").members))
+	require.ElementsMatch(t, []string{old, second, "m"}, sortedKeys(r.state.consumer("g").Members))
 	for _, timer := range r.sortedTimers() {
 		require.NotContains(t, []uint8{timerJoin, timerSync, timerPendingMember, timerClassicSession}, timer.Kind)
 	}
@@ -237,7 +237,7 @@ func TestClassicMemberMustSyncAndJoinInTime(t *testing.T) {
 	timeouts := func(req *kmsg.JoinGroupRequest) { req.RebalanceTimeoutMillis, req.SessionTimeoutMillis = 8_000, 30_000 }
 	require.Zero(t, r.joined(r.join(id, owning("a"), timeouts)).ErrorCode)
 	r.advance(9 * time.Second)
-	require.Nil(t, r.state.consumer("g").members[id], "it did not sync")
+	require.Nil(t, r.state.consumer("g").Members[id], "it did not sync")
 
 	require.Equal(t, int32(5), r.joined(r.join(id, owning("a"), timeouts)).Generation)
 	require.Zero(t, r.synced(r.sync(id, 5, nil)).ErrorCode)
@@ -336,7 +336,7 @@ func TestDowngradeIsTriedAgain(t *testing.T) {
 	require.Zero(t, r.joined(r.join(two, speaks("x"), owning("a"), patient)).ErrorCode)
 
 	r.advance(50 * time.Second)
-	require.NotNil(t, r.state.consumer("g").members["m"], "it can't be removed")
+	require.NotNil(t, r.state.consumer("g").Members["m"], "it can't be removed")
 	require.Zero(t, r.leave(leaver(one)).Members[0].ErrorCode)
 	r.advance(time.Second)
 	require.Equal(t, "PreparingRebalance", r.stateName())
@@ -352,5 +352,5 @@ func TestClassicProtocolNamedTwiceInAConsumerGroup(t *testing.T) {
 		id := r.memberID(speaks("range", "range"), owning("a"))
 		require.Zero(t, r.joined(r.join(id, speaks("range", "range"), owning("a"))).ErrorCode)
 	}
-	require.Equal(t, map[string]int{"range": 2}, r.state.consumer("g").protocols)
+	require.Equal(t, map[string]int{"range": 2}, r.state.consumer("g").Protocols)
 }

@@ -18,7 +18,7 @@ type mixedGroup struct {
 	*classicRig
 	rng      *rand.Rand
 	classics []*walker
-	modern   []*consumer
+	modern   []*consumerClient
 	made     int
 }
 
@@ -56,7 +56,7 @@ func TestGroupStaysConsistentWhileItsTypeChanges(t *testing.T) {
 	}
 }
 
-func (g *mixedGroup) newModern() *consumer {
+func (g *mixedGroup) newModern() *consumerClient {
 	g.made++
 	c := g.consumer("g", fmt.Sprint("m", g.made), "a")
 	c.timeoutMs = 20_000
@@ -103,7 +103,7 @@ func (g *mixedGroup) step() {
 }
 
 // beats sends a heartbeat of a consumer, and says whether it is gone.
-func (g *mixedGroup) beats(c *consumer) (gone bool) {
+func (g *mixedGroup) beats(c *consumerClient) (gone bool) {
 	req := c.request()
 	leaves := g.rng.IntN(6) == 0
 	if leaves {
@@ -175,28 +175,28 @@ func (g *mixedGroup) consistent() {
 		require.Empty(t, g.state.topicIndex)
 	case *consumerGroup:
 		owners := map[partitionID]string{}
-		for id, m := range group.members {
+		for id, m := range group.Members {
 			require.Contains(t, g.timers, coordinator.Timer{Kind: timerConsumerSession, Group: "g", Member: id}, "member %s never expires", id)
-			for _, h := range []holding{m.assigned, m.revoking} {
+			for _, h := range []holding{m.Assigned, m.Revoking} {
 				for _, held := range h {
-					for _, p := range held.partitions {
-						require.Empty(t, owners[partitionID{held.topic, p}], "of %d too", p)
-						owners[partitionID{held.topic, p}] = id
+					for _, p := range held.Partitions {
+						require.Empty(t, owners[partitionID{held.Topic, p}], "of %d too", p)
+						owners[partitionID{held.Topic, p}] = id
 					}
 				}
 			}
 		}
-		require.Len(t, group.owners, len(owners))
-		for id := range group.deadlines {
-			require.Contains(t, group.members, id)
+		require.Len(t, group.Owners, len(owners))
+		for id := range group.Deadlines {
+			require.Contains(t, group.Members, id)
 		}
-		for id := range group.target {
-			require.Contains(t, group.members, id)
+		for id := range group.Target {
+			require.Contains(t, group.Members, id)
 		}
-		for pattern := range group.resolved {
-			require.Contains(t, group.patterns, pattern)
+		for pattern := range group.Resolved {
+			require.Contains(t, group.Patterns, pattern)
 		}
-		require.Len(t, g.state.topicIndex, len(group.topics))
+		require.Len(t, g.state.topicIndex, len(group.Topics))
 		for token := range g.rig.parked {
 			t.Fatalf("request %d waits in a consumer group", token)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/protocol"
@@ -16,7 +17,7 @@ import (
 
 // commitChecker is a Group that also checks the partitions of a commit. An error fails the whole request.
 type commitChecker interface {
-	CheckCommitPartition(c OffsetSender, topic string, id protocol.UUID, partition int32) error
+	CheckCommitPartition(c membership.OffsetSender, topic string, id protocol.UUID, partition int32) error
 }
 
 // sessionKeeper is a Group in which a commit renews the member's session. KeepSession returns the timers to set.
@@ -53,7 +54,7 @@ func commitAnswer(req *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitR
 
 // offsetCommit writes the offsets of a request, as part of a transaction unless txn is nil.
 func (s *State) offsetCommit(t coordinator.Turn, req *kmsg.OffsetCommitRequest, txn *coordinator.Transaction) coordinator.Result {
-	sender := OffsetSender{MemberID: req.MemberID, InstanceID: req.InstanceID, Generation: req.Generation, Version: req.Version, Transactional: txn != nil}
+	sender := membership.OffsetSender{MemberID: req.MemberID, InstanceID: req.InstanceID, Generation: req.Generation, Version: req.Version, Transactional: txn != nil}
 	g := s.groups[req.Group]
 	if err := checkCommit(g, sender); err != nil {
 		return t.Answer(commitAnswer(req, protocol.CodeOf(err)))
@@ -64,7 +65,7 @@ func (s *State) offsetCommit(t coordinator.Turn, req *kmsg.OffsetCommitRequest, 
 	}
 	checker, _ := g.(commitChecker)
 	resp := commitAnswer(req, 0)
-	w := offsetWriter{group: req.Group, limit: int(config.OffsetMetadataMaxBytes.Get(s.view))}
+	w := offsetWriter{group: req.Group, limit: int(config.OffsetMetadataMaxBytes.Get(s.View))}
 	w.grow(req)
 	now := clock.Millis(t.Now)
 	for i := range req.Topics {
@@ -100,7 +101,7 @@ func (s *State) offsetCommit(t coordinator.Turn, req *kmsg.OffsetCommitRequest, 
 
 // checkCommit reports whether the sender may commit. Only a client that is not a member may commit to a group that does
 // not exist.
-func checkCommit(g Group, sender OffsetSender) error {
+func checkCommit(g Group, sender membership.OffsetSender) error {
 	switch {
 	case g != nil:
 		return g.CheckCommit(sender)
@@ -165,5 +166,5 @@ func (w *offsetWriter) tooLong(metadata *string) bool {
 
 // offsetTombstone returns the record that deletes an offset.
 func offsetTombstone(group, topic string, partition int32) coordinator.Record {
-	return encode(&record.OffsetCommitKey{Group: group, Topic: topic, Partition: partition}, nil)
+	return membership.Encode(&record.OffsetCommitKey{Group: group, Topic: topic, Partition: partition}, nil)
 }

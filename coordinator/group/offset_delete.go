@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -61,7 +62,7 @@ func (s *State) deleteOffsets(t coordinator.Turn, req *kmsg.OffsetDeleteRequest)
 func (s *State) offsetTombstones(group string) []coordinator.Record {
 	var records []coordinator.Record
 	committed := s.offsets.committed[group]
-	for _, topic := range sortedKeys(committed) {
+	for _, topic := range membership.SortedKeys(committed) {
 		for _, o := range committed[topic].list {
 			records = append(records, offsetTombstone(group, topic, o.Partition))
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
@@ -17,14 +18,14 @@ func (s *State) loadedOffsets(now time.Time) coordinator.Result {
 }
 
 func (s *State) nextExpiry(now time.Time) coordinator.Set {
-	return at(timerOffsetExpiry, "", "", now.Add(config.OffsetsRetentionCheckIntervalMs.Get(s.view)))
+	return membership.At(membership.TimerOffsetExpiry, "", "", now.Add(config.OffsetsRetentionCheckIntervalMs.Get(s.View)))
 }
 
 // expireOffsets deletes offsets whose retention is over, and groups that are empty after that. If the log refuses a
 // record, the next run tries again.
 func (s *State) expireOffsets(now time.Time) coordinator.Result {
 	millis := clock.Millis(now)
-	retention := int64(config.OffsetsRetentionMinutes.Get(s.view)) * time.Minute.Milliseconds()
+	retention := int64(config.OffsetsRetentionMinutes.Get(s.View)) * time.Minute.Milliseconds()
 	r := coordinator.Result{Split: true, Timers: []coordinator.Set{s.nextExpiry(now)}}
 	var due []string // groups with expired offsets, usually few
 	for id, g := range s.groups {
@@ -52,7 +53,7 @@ func (s *State) expiry(g Group, topic string, list *topicOffsets, now, retention
 		o := &list.list[i]
 		expired := false
 		if !subscribed {
-			from, ok := g.ExpireFrom(o)
+			from, ok := g.ExpireFrom(o.CommitTimestamp)
 			expired = ok && o.expired(from, now, retention) && !s.offsets.isOpen(id, topic, o.Partition)
 		}
 		if !see(o, expired) {
@@ -79,7 +80,7 @@ func (s *State) expiredOffsets(g Group, now, retention int64) (records []coordin
 	id := g.ID()
 	topics := s.offsets.committed[id]
 	all = !s.offsets.hasOpen(id)
-	for _, topic := range sortedKeys(topics) {
+	for _, topic := range membership.SortedKeys(topics) {
 		s.expiry(g, topic, topics[topic], now, retention, func(o *offset, expired bool) bool {
 			if expired {
 				records = append(records, offsetTombstone(id, topic, o.Partition))
@@ -110,7 +111,7 @@ func (s *State) imageForOffsets(delta *metadata.Delta, _ time.Time) coordinator.
 			readers[id] = topics
 		}
 	}
-	for _, id := range sortedKeys(readers) {
+	for _, id := range membership.SortedKeys(readers) {
 		for _, topic := range readers[id] {
 			r.Records = append(r.Records, s.deletedTopic(id, topic, deleted[topic])...)
 		}

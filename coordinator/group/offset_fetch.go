@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -29,7 +30,7 @@ func (c *Coordinator) OffsetFetch(ctx context.Context, by Caller, req *kmsg.Offs
 		one := ask(ctx, c, g.Group, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
 			return t.Answer(&kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{s.offsetFetch(req.Version, req.RequireStable, g)}})
 		})
-		if !by.fits(&one.Groups[0]) {
+		if !by.Fits(&one.Groups[0]) {
 			one = refuse(kerr.InvalidRequest.Code)
 		}
 		resp.Groups = append(resp.Groups, one.Groups[0])
@@ -70,7 +71,7 @@ func (s *State) offsetFetch(version int16, stable bool, g *kmsg.OffsetFetchReque
 		committed = nil
 	}
 	if g.Topics == nil {
-		for _, name := range sortedKeys(committed) {
+		for _, name := range membership.SortedKeys(committed) {
 			list := committed[name].list
 			t := kmsg.OffsetFetchResponseGroupTopic{Topic: name, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(list))}
 			for i := range list {

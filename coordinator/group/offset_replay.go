@@ -31,7 +31,7 @@ func (s *State) replayCommit(r coordinator.Record, at coordinator.Position) bool
 		return true
 	}
 	var name string
-	if t := s.image.Topics.ByName(string(topic)); t != nil {
+	if t := s.Image.Topics.ByName(string(topic)); t != nil {
 		name = t.Name // all groups share the string
 	} else {
 		name = string(topic)

@@ -282,13 +282,13 @@ type stubGroup struct {
 	checkOffsets, checkDelete error
 }
 
-func (g stubGroup) Kind() Kind                       { return max(g.kind, KindClassic) }
-func (g stubGroup) StateName() string                { return g.state }
-func (g stubGroup) Empty() bool                      { return !g.members }
-func (g stubGroup) SubscribedTo(topic string) bool   { return topic == g.subscribed }
-func (g stubGroup) CheckOffsetDelete() error         { return g.checkOffsets }
-func (g stubGroup) CheckDelete() error               { return g.checkDelete }
-func (g stubGroup) ExpireFrom(*offset) (int64, bool) { return g.from, !g.never }
+func (g stubGroup) Kind() Kind                     { return max(g.kind, KindClassic) }
+func (g stubGroup) StateName() string              { return g.state }
+func (g stubGroup) Empty() bool                    { return !g.members }
+func (g stubGroup) SubscribedTo(topic string) bool { return topic == g.subscribed }
+func (g stubGroup) CheckOffsetDelete() error       { return g.checkOffsets }
+func (g stubGroup) CheckDelete() error             { return g.checkDelete }
+func (g stubGroup) ExpireFrom(int64) (int64, bool) { return g.from, !g.never }
 
 // The group decides when the retention time starts. It is 7 days by default, and continues after a load.
 func TestOffsetsOfASimpleGroupExpire(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -209,18 +210,18 @@ func (o *offsets) topicsAmong(group string, among map[string]protocol.UUID) (top
 func (o *offsets) hard() string {
 	var b strings.Builder
 	write := func(s offsetStore) {
-		for _, g := range sortedKeys(s) {
-			for _, t := range sortedKeys(s[g]) {
+		for _, g := range membership.SortedKeys(s) {
+			for _, t := range membership.SortedKeys(s[g]) {
 				fmt.Fprintf(&b, "%s %s %+v\n", g, t, s[g][t].list)
 			}
 		}
 	}
 	write(o.committed)
-	for _, p := range sortedKeys(o.pending) {
+	for _, p := range membership.SortedKeys(o.pending) {
 		fmt.Fprintf(&b, "pending of %d\n", p)
 		write(o.pending[p])
 	}
-	for _, g := range sortedKeys(o.open) {
+	for _, g := range membership.SortedKeys(o.open) {
 		for _, key := range o.openPartitions(g) {
 			fmt.Fprintf(&b, "open %s %+v %v\n", g, key, o.open[g][key])
 		}

@@ -1,8 +1,6 @@
 package group
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/dohle-io/dohle/coordinator"
@@ -23,24 +21,36 @@ func (s *State) Replay(r coordinator.Record, at coordinator.Position) error {
 		s.replayOffset(k, valueOf[*record.OffsetCommitValue](rec), at)
 	case *record.LegacyOffsetCommitKey:
 		s.replayLegacyOffset(k, valueOf[*record.LegacyOffsetCommitValue](rec), at)
-	case *record.GroupMetadataKey:
-		return s.replayClassicGroup(k, valueOf[*record.GroupMetadataValue](rec), at)
-	case *record.ConsumerGroupMetadataKey:
-		return s.replayConsumerGroup(k, valueOf[*record.ConsumerGroupMetadataValue](rec))
-	case *record.ConsumerGroupPartitionMetadataKey:
-		return s.replayConsumerPartitions(k, valueOf[*record.ConsumerGroupPartitionMetadataValue](rec))
-	case *record.ConsumerGroupMemberMetadataKey:
-		return s.replayConsumerMember(k, valueOf[*record.ConsumerGroupMemberMetadataValue](rec))
-	case *record.ConsumerGroupTargetAssignmentMetadataKey:
-		return s.replayConsumerTargetEpoch(k, valueOf[*record.ConsumerGroupTargetAssignmentMetadataValue](rec))
-	case *record.ConsumerGroupTargetAssignmentMemberKey:
-		return s.replayConsumerTarget(k, valueOf[*record.ConsumerGroupTargetAssignmentMemberValue](rec))
-	case *record.ConsumerGroupCurrentMemberAssignmentKey:
-		return s.replayConsumerCurrent(k, valueOf[*record.ConsumerGroupCurrentMemberAssignmentValue](rec))
-	case *record.ConsumerGroupRegularExpressionKey:
-		return s.replayConsumerRegex(k, valueOf[*record.ConsumerGroupRegularExpressionValue](rec))
+	default:
+		for _, kind := range kinds {
+			if slices.Contains(kind.records, rec.Type) {
+				s.replayGroup(kind, record.GroupOf(r.Key), rec)
+			}
+		}
 	}
 	return nil
+}
+
+// replayGroup applies a record of a group. In a compacted log, records before a tombstone may be missing and the order may
+// differ from the order of writing. So a tombstone for an unknown group is ignored, and any other record creates the group
+// (KAFKA-15763, KAFKA-16030, KAFKA-19862). It replaces a group of another kind, which either only had offsets or lost its
+// own tombstone to compaction.
+func (s *State) replayGroup(kind kindRow, id []byte, rec record.Record) {
+	g := s.groups[string(id)]
+	if g == nil || g.Kind() != kind.kind {
+		if rec.Value == nil {
+			return
+		}
+		if g != nil {
+			g.Drop()
+		}
+		g = kind.new(s, string(id))
+		s.groups[g.ID()] = g
+	}
+	if deleted := g.Replay(rec); deleted {
+		g.Drop()
+		delete(s.groups, g.ID())
+	}
 }
 
 // valueOf returns the record's value; nil for a tombstone.
@@ -50,12 +60,3 @@ func valueOf[V record.Value](r record.Record) (v V) {
 	}
 	return v
 }
-
-// encode returns a record for the log; a nil value makes a tombstone.
-func encode(k record.Key, v record.Value) coordinator.Record {
-	key, value := record.Encode(k, v)
-	return coordinator.Record{Key: key, Value: value}
-}
-
-// sortedKeys returns the keys of a map in order, where the order is visible to clients or in the log.
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

@@ -386,7 +386,7 @@ func (s *storm) releases(partition string) {
 
 // consume is a member of the consumer protocol that leaves, or is killed, and comes back as another one.
 func (s *storm) consume(group string, number int) {
-	var c *consumer
+	var c *consumerClient
 	adopt := func(next map[partitionID]bool) {
 		for p := range c.has {
 			if !next[p] {

@@ -43,16 +43,22 @@ type Member struct {
 
 // Assignment contains the partitions of one member, sorted by topic id (protocol.UUID.Compare). Each topic has at least
 // one partition. nil means none.
-type Assignment []TopicPartitions
+type Assignment = Set[protocol.UUID]
 
 // TopicPartitions contains partitions of a topic in ascending order.
-type TopicPartitions struct {
-	Topic      protocol.UUID
+type TopicPartitions = Entry[protocol.UUID]
+
+// Set is an assignment of anything that has partitions: topics, or the subtopologies of a streams group.
+type Set[K any] []Entry[K]
+
+// Entry is one element of a Set.
+type Entry[K any] struct {
+	Topic      K
 	Partitions []int32
 }
 
 // Size returns the number of partitions.
-func (a Assignment) Size() int {
+func (a Set[K]) Size() int {
 	n := 0
 	for _, t := range a {
 		n += len(t.Partitions)

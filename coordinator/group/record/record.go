@@ -110,6 +110,13 @@ func Decode(key, value []byte) (Record, error) {
 	return r, nil
 }
 
+// GroupOf returns the group id, with which every key that Decode knows begins.
+func GroupOf(key []byte) []byte {
+	k := protocol.NewReader(key)
+	k.Int16()
+	return k.Span(int(k.Int16()))
+}
+
 func unknownVersion(name string, version int16) error {
 	return fmt.Errorf("%s: no version %d: %w", name, version, protocol.ErrMalformed)
 }

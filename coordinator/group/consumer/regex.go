@@ -1,8 +1,7 @@
-package group
+package consumer
 
 import (
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -10,8 +9,16 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/regex"
 )
+
+// resolvedRegex is the topics that a regular expression matches, ascending.
+type resolvedRegex struct {
+	Topics    []string
+	version   int64 // offset of the image that it was resolved against
+	timestamp int64 // milliseconds
+}
 
 // patternChange says how a request changed the regular expression of its member.
 type patternChange uint8
@@ -29,58 +36,57 @@ const regexPause = 10 * time.Second
 // the group's expressions if there are new ones, new topics, or the last one is too old. The resolution runs in later
 // turns of the shard, and finds the topics that this member's client may describe, as in Apache Kafka: also for the
 // expressions of other members, and until the next resolution.
-func (d *consumerDecision) changePattern(old, m *consumerMember, by Caller) (patternChange, error) {
-	g := d.g
+func (g *Group) changePattern(d *membership.Decision, old, m *Member, by membership.Caller) (patternChange, error) {
 	status, due := patternSame, false
-	was, is := old.pattern(), m.pattern()
-	if !equalText(old.regex, m.regex) {
+	was, is := old.Details.Pattern(), m.Details.Pattern()
+	if !membership.EqualText(old.Details.Regex, m.Details.Regex) {
 		status = patternChanged
-		if was != "" && g.patterns[was] == 1 {
-			d.write(regexTombstone(g.id, was))
+		if was != "" && g.Patterns[was] == 1 {
+			d.Write(regexTombstone(g.ID(), was))
 		}
 		switch {
-		case is != "" && g.patterns[is] == 0:
+		case is != "" && g.Patterns[is] == 0:
 			if err := checkRegex(is); err != nil {
 				return status, err
 			}
 			due = true
 		case is != "":
-			if g.resolved[is] != nil {
+			if g.Resolved[is] != nil {
 				status = patternResolved
 			}
 		case was != "":
 			status = patternResolved
 		}
 	}
-	if !due && len(g.patterns) == 0 || g.resolution != nil {
+	if !due && len(g.Patterns) == 0 || g.Resolution != nil {
 		return status, nil
 	}
 	last, version := g.lastResolved()
-	now := d.now.UnixMilli()
+	now := d.Now.UnixMilli()
 	recent := func(t int64) bool { return t >= 0 && t <= now && now <= t+regexPause.Milliseconds() } // a later time comes from a broker whose clock was ahead
 	if recent(last) || recent(g.failedAt) {
 		return status, nil
 	}
-	patterns := maps.Clone(g.patterns)
+	patterns := maps.Clone(g.Patterns)
 	if was != "" && patterns[was] > 0 {
-		addTo(patterns, &was, -1)
+		membership.Count(patterns, &was, -1)
 	}
 	if is != "" {
-		addTo(patterns, &is, +1)
+		membership.Count(patterns, &is, +1)
 	}
-	due = due || len(patterns) != len(g.resolved) || version < d.s.newTopicsAt ||
-		now > last+config.GroupConsumerRegexRefreshIntervalMs.Get(d.s.view).Milliseconds() || now < last
+	due = due || len(patterns) != len(g.Resolved) || version < g.Partition.NewTopicsAt ||
+		now > last+config.GroupConsumerRegexRefreshIntervalMs.Get(g.Partition.View).Milliseconds() || now < last
 	if due && len(patterns) > 0 {
-		d.timers = append(d.timers, at(timerRegexRefresh, g.id, "", d.now))
-		d.soft(func(g *consumerGroup) { g.resolution = &resolution{mayDescribe: by.MayDescribe} })
+		d.Start(membership.TimerRegexRefresh, "", d.Now)
+		membership.Soft(d, func(g *Group) { g.Resolution = &resolution{mayDescribe: by.MayDescribe} })
 	}
 	return status, nil
 }
 
 // lastResolved returns the time and the metadata version of the last resolution; -1 and 0 if there was none.
-func (g *consumerGroup) lastResolved() (millis, version int64) {
-	for _, p := range sortedKeys(g.resolved) {
-		return g.resolved[p].timestamp, g.resolved[p].version
+func (g *Group) lastResolved() (millis, version int64) {
+	for _, p := range membership.SortedKeys(g.Resolved) {
+		return g.Resolved[p].timestamp, g.Resolved[p].version
 	}
 	return -1, 0
 }
@@ -94,37 +100,37 @@ type resolution struct {
 	texts   []string // nil = it has not begun
 	topics  []string // sorted
 	matches [][]string
-	at      int            // index in texts
-	pattern *regex.Pattern // texts[at] compiled, or nil
+	At      int            // index in texts
+	pattern *regex.Pattern // texts[At] compiled, or nil
 	next    int            // index in topics for that pattern
-	size    int            // size of the matches in bytes
+	Size    int            // size of the matches in bytes
 	version int64          // version of the metadata image
 	millis  int64          // when it began
 }
 
-// maxResolution limits the result of a resolution in bytes. A larger one would not fit into a batch, not even with
+// MaxResolution limits the result of a resolution in bytes. A larger one would not fit into a batch, not even with
 // compression.
-const maxResolution = 64 << 20
+const MaxResolution = 64 << 20
 
 // resolutionTurn limits the cost of a turn: the costs of compiled patterns and of matches with topics. The most
 // expensive pattern takes one turn to compile and one for each topic.
 const resolutionTurn = 50_000
 
 // resolveRegexes continues the resolution of the group's regular expressions, and writes the result at the end.
-func (s *State) resolveRegexes(g *consumerGroup, now time.Time) coordinator.Result {
-	r := g.resolution
+func (g *Group) resolveRegexes(now time.Time) coordinator.Result {
+	r := g.Resolution
 	if r == nil { // it was due for a deleted group with this id
 		return coordinator.Result{}
 	}
 	if r.texts == nil {
-		s.beginResolution(r, g, now)
+		g.beginResolution(r, now)
 	}
-	for cost := 0; r.at < len(r.texts); {
+	for cost := 0; r.At < len(r.texts); {
 		if r.pattern == nil {
-			p, err := regex.Compile(r.texts[r.at])
+			p, err := regex.Compile(r.texts[r.At])
 			if err != nil { // a later release accepted it; it matches nothing
-				s.logger().Error().Err(err).Str("group", g.id).Msg("a stored regular expression can't be read")
-				r.at++
+				g.Partition.Log.Error().Err(err).Str("group", g.ID()).Msg("a stored regular expression can't be read")
+				r.At++
 				continue
 			}
 			r.pattern = p
@@ -132,20 +138,20 @@ func (s *State) resolveRegexes(g *consumerGroup, now time.Time) coordinator.Resu
 		}
 		for ; r.next < len(r.topics); r.next++ {
 			if cost += 1 + r.pattern.Cost(); cost > resolutionTurn && cost > 1+r.pattern.Cost() {
-				return coordinator.Result{Timers: []coordinator.Set{at(timerRegexRefresh, g.id, "", now)}}
+				return coordinator.Result{Timers: []coordinator.Set{membership.At(membership.TimerRegexRefresh, g.ID(), "", now)}}
 			}
 			if topic := r.topics[r.next]; r.pattern.Match(topic) && (r.mayDescribe == nil || r.mayDescribe(topic)) {
-				r.matches[r.at] = append(r.matches[r.at], topic)
-				if r.size += len(topic) + stringOverhead; r.size > maxResolution {
-					return s.failedResolution(g, now, kerr.MessageTooLarge)
+				r.matches[r.At] = append(r.matches[r.At], topic)
+				if r.Size += len(topic) + stringOverhead; r.Size > MaxResolution {
+					return g.failedResolution(now, kerr.MessageTooLarge)
 				}
 			}
 		}
-		r.at, r.pattern, r.next = r.at+1, nil, 0
+		r.At, r.pattern, r.next = r.At+1, nil, 0
 	}
-	g.resolution = nil
-	result := s.resolvedRegexes(g, r, now)
-	result.Refused = func(err error) coordinator.Result { return s.failedResolution(g, now, err) }
+	g.Resolution = nil
+	result := g.resolvedRegexes(r, now)
+	result.Refused = func(err error) coordinator.Result { return g.failedResolution(now, err) }
 	return result
 }
 
@@ -153,54 +159,53 @@ func (s *State) resolveRegexes(g *consumerGroup, now time.Time) coordinator.Resu
 const stringOverhead = 16
 
 // failedResolution ends a resolution whose result cannot be written. A heartbeat starts another one after regexPause.
-func (s *State) failedResolution(g *consumerGroup, now time.Time, err error) coordinator.Result {
-	s.logger().Error().Err(err).Str("group", g.id).Msg("regular expressions can't be resolved")
-	g.resolution, g.failedAt = nil, now.UnixMilli()
+func (g *Group) failedResolution(now time.Time, err error) coordinator.Result {
+	g.Partition.Log.Error().Err(err).Str("group", g.ID()).Msg("regular expressions can't be resolved")
+	g.Resolution, g.failedAt = nil, now.UnixMilli()
 	return coordinator.Result{}
 }
 
-func (s *State) beginResolution(r *resolution, g *consumerGroup, now time.Time) {
-	r.texts, r.version, r.millis = sortedKeys(g.patterns), s.image.Offset, now.UnixMilli()
+func (g *Group) beginResolution(r *resolution, now time.Time) {
+	r.texts, r.version, r.millis = membership.SortedKeys(g.Patterns), g.Partition.Image.Offset, now.UnixMilli()
 	r.matches = make([][]string, len(r.texts))
-	for t := range s.image.Topics.All() {
+	for t := range g.Partition.Image.Topics.All() {
 		r.topics = append(r.topics, t.Name)
 	}
 	slices.Sort(r.topics)
 }
 
 // resolvedRegexes writes the result of a resolution. If the subscribed topics have changed, it increases the group epoch.
-func (s *State) resolvedRegexes(g *consumerGroup, r *resolution, now time.Time) coordinator.Result {
-	d := s.decide(g, now)
-	topics := maps.Clone(g.topics)
+func (g *Group) resolvedRegexes(r *resolution, now time.Time) coordinator.Result {
+	d := g.Partition.Decide(g.ID(), now)
+	topics := maps.Clone(g.Topics)
 	bump := false
 	for i, p := range r.texts {
-		if g.patterns[p] == 0 { // no member subscribes to it any more
+		if g.Patterns[p] == 0 { // no member subscribes to it any more
 			continue
 		}
-		to := &resolvedRegex{topics: r.matches[i], version: r.version, timestamp: r.millis}
-		have := g.resolved[p]
-		if have == nil && len(to.topics) > 0 || have != nil && !slices.Equal(have.topics, to.topics) {
+		to := &resolvedRegex{Topics: r.matches[i], version: r.version, timestamp: r.millis}
+		have := g.Resolved[p]
+		if have == nil && len(to.Topics) > 0 || have != nil && !slices.Equal(have.Topics, to.Topics) {
 			bump = true
 			g.uncount(topics, p)
-			for _, name := range to.topics {
-				change(topics, name, 0, +1)
+			for _, name := range to.Topics {
+				topics.Add(name, 0, +1)
 			}
 		}
-		d.write(regexRecord(g.id, p, to))
+		d.Write(regexRecord(g.ID(), p, to))
 	}
-	hash := s.metadataHash(topics)
-	if bump || hash != g.metadataHash {
-		epoch := g.epoch + 1
-		d.write(groupEpochRecord(g.id, epoch, hash))
-		refreshAt := now.UnixMilli() + math.MaxInt32
-		d.soft(func(g *consumerGroup) { g.refreshAt, g.refreshEpoch = refreshAt, epoch })
+	hash := g.Partition.MetadataHash(topics)
+	if bump || hash != g.MetadataHash {
+		epoch := g.Epoch + 1
+		d.Write(groupEpochRecord(g.ID(), epoch, hash))
+		g.MetadataChecked(d, epoch)
 	}
-	return d.result(0, nil)
+	return d.Result(0, nil)
 }
 
 func checkRegex(text string) error {
 	if _, err := regex.Compile(text); err != nil {
-		return refusal{kerr.InvalidRegularExpression, err.Error()}
+		return membership.Refuse(kerr.InvalidRegularExpression, "%s", err.Error())
 	}
 	return nil
 }

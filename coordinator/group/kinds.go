@@ -1,0 +1,41 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+)
+
+// Types of package membership that the methods of Coordinator take and return.
+type (
+	Environment = membership.Environment
+	Caller      = membership.Caller
+	Group       = membership.Group
+	Kind        = membership.Kind
+	Claim       = membership.Claim
+	Wait        = membership.Wait
+)
+
+// kindRow is one kind of group.
+type kindRow struct {
+	kind    Kind
+	records []int16                         // the types of its records; see record.TypeName
+	session uint8                           // the timer that ends the session of a member
+	yields  bool                            // JoinGroup replaces an empty group of this kind by a classic one
+	new     func(s *State, id string) Group // a group before its first record
+}
+
+var kinds = []kindRow{
+	{
+		kind: membership.KindClassic, records: []int16{2}, session: membership.TimerClassicSession,
+		new: (*State).newSimpleGroup,
+	},
+	{
+		kind: membership.KindConsumer, records: []int16{3, 4, 5, 6, 7, 8, 16}, session: membership.TimerSession, yields: true,
+		new: func(s *State, id string) Group { return s.consumers().New(id, s.topicIndex) },
+	},
+}
+
+func kindOf(g Group) kindRow {
+	return kinds[slices.IndexFunc(kinds, func(k kindRow) bool { return k.kind == g.Kind() })]
+}

@@ -1,0 +1,55 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// Caller identifies the client of a request.
+type Caller struct {
+	ClientID string // "" when the header had none
+	Host     string // as Kafka shows it: "/127.0.0.1"
+
+	// MayDescribe reports whether the client may know of a topic; nil: of every one. It is also called after the request.
+	MayDescribe func(topic string) bool
+
+	// Grow reserves memory for bytes of the answer. When it returns false, the rest of what was asked is refused. A request of 1 MB may name
+	// the same large group hundreds of thousands of times. nil: there is always enough.
+	Grow func(bytes int) bool
+}
+
+// Fits reserves memory for a part of the answer.
+func (c Caller) Fits(part any) bool { return c.Grow == nil || c.Grow(protocol.MemoryOf(part)) }
+
+// refusal is an error code with a message for the client; "" leaves the message out.
+type refusal struct {
+	code    *kerr.Error
+	message string
+}
+
+func (r refusal) Error() string { return r.code.Message + ": " + r.message }
+
+func (r refusal) Unwrap() error { return r.code }
+
+// Refuse returns an error whose message is sent to the client.
+func Refuse(code *kerr.Error, format string, args ...any) error {
+	return refusal{code, fmt.Sprintf(format, args...)}
+}
+
+// Refused returns the code of an error, and its message if Refuse has made it.
+func Refused(err error) (code int16, message *string) {
+	if r, ok := errors.AsType[refusal](err); ok && r.message != "" && r.code != kerr.UnknownServerError {
+		message = &r.message
+	}
+	return protocol.CodeOf(err), message
+}
+
+// Blank reports whether a text of a request is present and has only white space, by the rule of Java's String.trim.
+func Blank(s *string) bool {
+	return s != nil && strings.TrimFunc(*s, func(r rune) bool { return r <= ' ' }) == ""
+}

@@ -1,0 +1,25 @@
+// Package membership has what consumer groups (KIP-848), share groups (KIP-932) and streams groups (KIP-1071) have in
+// common, and the Group interface through which package group handles them and classic groups alike.
+//
+// Each kind has a package of its own, which imports neither another kind nor package group. Its group embeds a Core, and
+// answers a heartbeat in these steps, all of which add to one Decision:
+//
+//	join.go           CheckSize, Sender: find or create the member, check its epoch
+//	records.go        WriteMember: store what it says about itself
+//	subscriptions.go  MetadataStale, MetadataChecked: the kind raises the group epoch if members or topics have changed
+//	target.go         Assign: compute the target assignment of that epoch
+//	reconcile.go      Reconcile: move the member towards its part
+//	session.go        RenewSession, HeartbeatInterval
+//
+// A member that leaves (leave.go) or times out (session.go) is removed by the kind's Fence.
+//
+// To add a kind:
+//  1. Make its directory. Choose a Key for what members are assigned, and Details for what else is stored about them.
+//     Declare a Spec and a group that embeds Core, and implement Rules and the rest of Group. Only Replay changes stored
+//     state, with the methods in replay.go. Timers of its own get a row in timers.go.
+//  2. Add a row to kinds in package group (kinds.go). Replay, loading, timers, ListGroups, DeleteGroups, offsets, the
+//     console and metrics follow from it.
+//  3. Add a file to package group with a method of Coordinator for each of its requests, like consumer.go there.
+//
+// Goroutines and locks: none; coordinator.Shards calls one method at a time.
+package membership

@@ -1,0 +1,90 @@
+package membership
+
+import (
+	"time"
+
+	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/record"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// Kind is the type of a group, by the name that ListGroups gives it.
+type Kind string
+
+const (
+	KindClassic  Kind = "classic"
+	KindConsumer Kind = "consumer"
+	KindShare    Kind = "share"
+	KindStreams  Kind = "streams"
+)
+
+// Group is a group of any type. Errors are *kerr.Error values, nil = allowed.
+type Group interface {
+	ID() string
+	Kind() Kind
+	StateName() string    // as Kafka writes it: "Stable", "PreparingRebalance"
+	ProtocolType() string // "consumer", "connect"; "" = none
+
+	// Empty reports whether the group has no members.
+	Empty() bool
+
+	// SubscribedTo reports whether a member reads the topic. Its offsets then neither expire nor can be deleted. It is
+	// true for every topic if the subscription is not known.
+	SubscribedTo(topic string) bool
+
+	// CheckCommit, CheckFetch and CheckDelete say whether offsets may be committed, read and deleted by the sender.
+	CheckCommit(c OffsetSender) error
+	CheckFetch(memberID *string, memberEpoch int32) error
+	CheckOffsetDelete() error
+
+	// ExpireFrom returns the time from which the retention of an offset counts, given that of its commit. ok is false
+	// while offsets do not expire.
+	ExpireFrom(committed int64) (millis int64, ok bool)
+
+	// CheckDelete says whether the group may be deleted; Tombstones are the records that do it, Vanishes whether an empty
+	// group without offsets is dropped by the same records.
+	CheckDelete() error
+	Tombstones() []coordinator.Record
+	Vanishes() bool
+
+	// Replay applies a record of the group's kind, and reports whether it deletes the group. In a compacted log any record
+	// may come first, and a tombstone may be for something unknown.
+	Replay(r record.Record) (deleted bool)
+
+	// Drop removes a deleted or replaced group from indexes outside of it.
+	Drop()
+
+	// Loaded starts the timers of a group that was read from the log. Expired handles one; it ignores those that a group
+	// of another kind with the same id has left behind.
+	Loaded(now time.Time) coordinator.Result
+	Expired(t coordinator.Timer, now time.Time) coordinator.Result
+
+	// MemberIDs (sorted), Waits and Claims show the group to tests and operators.
+	MemberIDs() []string
+	Waits() []Wait
+	Claims() []Claim
+}
+
+// OffsetSender is the client that commits offsets. A consumer that is not a member has MemberID "" and Generation -1.
+type OffsetSender struct {
+	MemberID      string
+	InstanceID    *string
+	Generation    int32 // generation of a classic group, member epoch of a consumer group
+	Version       int16 // of the request
+	Transactional bool
+}
+
+// Claim is what a member reads for a group of consumers.
+type Claim struct {
+	Member     string
+	Epoch      int32                     // of the member, or the generation of a classic group
+	Topics     []string                  // subscribed by name
+	Partitions []protocol.TopicPartition // assigned
+}
+
+// Add adds partitions of a topic to the claim.
+func (c *Claim) Add(topic string, partitions []int32) {
+	for _, p := range partitions {
+		c.Partitions = append(c.Partitions, protocol.TopicPartition{Topic: topic, Partition: p})
+	}
+}

@@ -1,0 +1,176 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/dohle-io/dohle/coordinator/group/assign"
+)
+
+// Key names what is divided into partitions for the members of a group: a topic by its id, or the tasks of a subtopology
+// in one role. This package calls both a topic.
+type Key[K any] interface {
+	comparable
+	Compare(K) int
+}
+
+// Unit is one partition or task.
+type Unit[K Key[K]] struct {
+	Topic     K
+	Partition int32
+}
+
+// Assignment contains partitions without epochs, sorted by topic and partition. It has no topic without partitions.
+type Assignment[K Key[K]] = assign.Set[K]
+
+// Sorted returns the partitions of a record or request, which names each topic once, as an Assignment.
+func Sorted[K Key[K], T any](list []T, topic func(T) (K, []int32)) (a Assignment[K]) {
+	for _, t := range list {
+		if id, partitions := topic(t); len(partitions) > 0 {
+			partitions = slices.Clone(partitions)
+			slices.Sort(partitions)
+			a = append(a, assign.Entry[K]{Topic: id, Partitions: slices.Compact(partitions)})
+		}
+	}
+	slices.SortStableFunc(a, func(t, u assign.Entry[K]) int { return t.Topic.Compare(u.Topic) })
+	return a
+}
+
+// Holding contains partitions of a member, each with the epoch in which it was assigned. It is sorted like an Assignment.
+type Holding[K Key[K]] []Held[K]
+
+// Held is the part of a Holding that belongs to one topic.
+type Held[K Key[K]] struct {
+	Topic      K
+	Partitions []int32
+	Epochs     []int32 // as long as Partitions
+}
+
+// HoldingOf returns the Holding with these epochs by topic and partition.
+func HoldingOf[K Key[K]](epochs map[K]map[int32]int32) (h Holding[K]) {
+	topics := make([]K, 0, len(epochs))
+	for id := range epochs {
+		topics = append(topics, id)
+	}
+	slices.SortFunc(topics, K.Compare)
+	for _, id := range topics {
+		for _, p := range SortedKeys(epochs[id]) {
+			h = h.add(id, p, epochs[id][p])
+		}
+	}
+	return h
+}
+
+func (h Holding[K]) topic(id K) *Held[K] {
+	i, ok := slices.BinarySearchFunc(h, id, func(t Held[K], id K) int { return t.Topic.Compare(id) })
+	if !ok {
+		return nil
+	}
+	return &h[i]
+}
+
+// Epoch returns the epoch in which the partition was assigned.
+func (h Holding[K]) Epoch(topic K, partition int32) (int32, bool) {
+	t := h.topic(topic)
+	if t == nil {
+		return 0, false
+	}
+	i, ok := slices.BinarySearch(t.Partitions, partition)
+	if !ok {
+		return 0, false
+	}
+	return t.Epochs[i], true
+}
+
+func (h Holding[K]) Has(topic K, partition int32) bool {
+	_, ok := h.Epoch(topic, partition)
+	return ok
+}
+
+func (h Holding[K]) Equal(o Holding[K]) bool {
+	return slices.EqualFunc(h, o, func(a, b Held[K]) bool {
+		return a.Topic == b.Topic && slices.Equal(a.Partitions, b.Partitions) && slices.Equal(a.Epochs, b.Epochs)
+	})
+}
+
+// Split divides h into the partitions that keep accepts and the rest. Without a rest, in is h itself.
+func (h Holding[K]) Split(keep func(topic K, partition int32) bool) (in, out Holding[K]) {
+	for _, t := range h {
+		for i, p := range t.Partitions {
+			if keep(t.Topic, p) {
+				in = in.add(t.Topic, p, t.Epochs[i])
+			} else {
+				out = out.add(t.Topic, p, t.Epochs[i])
+			}
+		}
+	}
+	if out == nil {
+		return h, nil
+	}
+	return in, out
+}
+
+// add appends a partition, which must be after all others in the order.
+func (h Holding[K]) add(topic K, partition, epoch int32) Holding[K] {
+	if n := len(h); n == 0 || h[n-1].Topic != topic {
+		h = append(h, Held[K]{Topic: topic})
+	}
+	t := &h[len(h)-1]
+	t.Partitions, t.Epochs = append(t.Partitions, partition), append(t.Epochs, epoch)
+	return h
+}
+
+// Merge returns the partitions of both. If both have a partition, o's epoch is used.
+func (h Holding[K]) Merge(o Holding[K]) Holding[K] {
+	if len(h) == 0 {
+		return o
+	}
+	if len(o) == 0 {
+		return h
+	}
+	epochs := map[K]map[int32]int32{}
+	for _, from := range []Holding[K]{h, o} {
+		for _, t := range from {
+			if epochs[t.Topic] == nil {
+				epochs[t.Topic] = map[int32]int32{}
+			}
+			for i, p := range t.Partitions {
+				epochs[t.Topic][p] = t.Epochs[i]
+			}
+		}
+	}
+	return HoldingOf(epochs)
+}
+
+// WithEpoch returns the partitions of an assignment, with the same epoch for all.
+func WithEpoch[K Key[K]](a Assignment[K], epoch int32) (h Holding[K]) {
+	for _, t := range a {
+		for _, p := range t.Partitions {
+			h = h.add(t.Topic, p, epoch)
+		}
+	}
+	return h
+}
+
+// Contains reports whether a target assignment contains the partition.
+func Contains[K Key[K]](a Assignment[K], topic K, partition int32) bool {
+	i, ok := slices.BinarySearchFunc(a, topic, func(t assign.Entry[K], id K) int { return t.Topic.Compare(id) })
+	if !ok {
+		return false
+	}
+	_, ok = slices.BinarySearch(a[i].Partitions, partition)
+	return ok
+}
+
+func equalAssignment[K Key[K]](a, b Assignment[K]) bool {
+	return slices.EqualFunc(a, b, func(t, u assign.Entry[K]) bool {
+		return t.Topic == u.Topic && slices.Equal(t.Partitions, u.Partitions)
+	})
+}
+
+// Assignment returns the partitions of h without their epochs.
+func (h Holding[K]) Assignment() (a Assignment[K]) {
+	for _, t := range h {
+		a = append(a, assign.Entry[K]{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	return a
+}

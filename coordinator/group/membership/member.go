@@ -1,0 +1,98 @@
+package membership
+
+import (
+	"cmp"
+	"slices"
+)
+
+// MemberState is the progress of a member towards its target assignment. The numbers are those in the records of
+// consumer and share groups.
+//
+//	stable      has the assignment of its epoch
+//	unrevoked   was told to revoke partitions and has not confirmed that; it stays in its epoch until then
+//	unreleased  is in the newest epoch, but other members still own some of its partitions
+//	unknown     written by a later release; the member must rejoin
+type MemberState int8
+
+const (
+	Stable     MemberState = 0
+	Unrevoked  MemberState = 1
+	Unreleased MemberState = 2
+	Unknown    MemberState = 127
+)
+
+// Member epochs of members that leave, and of static members that leave temporarily.
+const (
+	EpochLeave       = -1
+	EpochLeaveStatic = -2
+)
+
+// StateOf is the state of a number; one that this release does not know is Unknown.
+func StateOf(n int8) MemberState {
+	switch s := MemberState(n); s {
+	case Stable, Unrevoked, Unreleased:
+		return s
+	}
+	return Unknown
+}
+
+// Details is the part of a member's record that only its kind of group has.
+type Details[D any] interface{ Equal(D) bool }
+
+// Member is one member of a group. It is immutable once the group has it.
+type Member[K Key[K], D Details[D]] struct {
+	// Stored in its member record.
+	ID             string
+	Instance, Rack *string
+	RebalanceMs    int32 // -1 = unknown
+	Client, Host   string
+	Topics         []string // subscribed by name: sorted, without duplicates
+	Details        D
+
+	// Stored in its current assignment record.
+	Epoch, Previous int32
+	State           MemberState
+	Assigned        Holding[K] // partitions that the member may read
+	Revoking        Holding[K] // partitions that the member still owns and must revoke
+}
+
+// Updated returns a copy of the member with what a request says about it. nil and -1 change nothing.
+func (m *Member[K, D]) Updated(by Caller, instance, rack *string, rebalanceMs int32, topics []string) *Member[K, D] {
+	next := *m
+	next.Client, next.Host = by.ClientID, by.Host
+	next.Instance, next.Rack = cmp.Or(instance, m.Instance), cmp.Or(rack, m.Rack)
+	if rebalanceMs != -1 {
+		next.RebalanceMs = rebalanceMs
+	}
+	if topics != nil {
+		next.Topics = DistinctTopics(topics)
+	}
+	return &next
+}
+
+// Reconciled reports whether the member has reached the target assignment of an epoch.
+func (m *Member[K, D]) Reconciled(epoch int32) bool {
+	return m.State == Stable && m.Epoch == epoch
+}
+
+// moved returns the member with another epoch, state and partitions. The epoch may be the current one.
+func (m *Member[K, D]) moved(epoch int32, state MemberState, assigned, revoking Holding[K]) *Member[K, D] {
+	next := *m
+	next.Epoch, next.Previous = epoch, m.Epoch
+	next.State, next.Assigned, next.Revoking = state, assigned, revoking
+	return &next
+}
+
+// SameMetadata compares the fields of the member record.
+func (m *Member[K, D]) SameMetadata(o *Member[K, D]) bool {
+	return m.ID == o.ID && EqualText(m.Instance, o.Instance) && EqualText(m.Rack, o.Rack) && m.RebalanceMs == o.RebalanceMs &&
+		m.Client == o.Client && m.Host == o.Host && slices.Equal(m.Topics, o.Topics) && m.Details.Equal(o.Details)
+}
+
+// sameAssignment compares the fields of the current assignment record.
+func (m *Member[K, D]) sameAssignment(o *Member[K, D]) bool {
+	return m.Epoch == o.Epoch && m.Previous == o.Previous && m.State == o.State && m.Assigned.Equal(o.Assigned) && m.Revoking.Equal(o.Revoking)
+}
+
+// EqualText compares two texts that may be null.
+func EqualText(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }

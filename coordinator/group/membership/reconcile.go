@@ -1,0 +1,140 @@
+package membership
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/coordinator/group/assign"
+)
+
+// Owned is the partitions that a member says it has, in the order of its request. nil = it did not say.
+type Owned[K Key[K]] []assign.Entry[K]
+
+// anyOf reports whether the member still has any of these partitions. If it did not send its partitions, it may have
+// all.
+func (o Owned[K]) anyOf(h Holding[K]) bool {
+	if o == nil {
+		return true
+	}
+	for _, t := range o {
+		for _, p := range t.Partitions {
+			if h.Has(t.Topic, p) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// within reports whether the member sent its partitions and all of them are in h.
+func (o Owned[K]) within(h Holding[K]) bool {
+	if o == nil {
+		return false
+	}
+	for _, t := range o {
+		if h.topic(t.Topic) == nil {
+			return false
+		}
+		for _, p := range t.Partitions {
+			if !h.Has(t.Topic, p) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Step is what Reconcile needs to know besides the member.
+type Step[K Key[K]] struct {
+	TargetEpoch int32
+	Target      Assignment[K]
+	Owned       Owned[K]
+
+	Subscribed          func(topic K) bool // the member gets no other topics, whatever the target says; nil = all
+	SubscriptionChanged bool
+	SubscribesNothing   bool
+
+	Untimed            bool // no rebalance timeout is started: a member of the classic protocol has its own
+	EpochPerRevocation bool // a member that has revoked and must revoke again does so in the next epoch (KIP-1071)
+}
+
+func (r *Step[K]) subscribed(topic K) bool { return r.Subscribed == nil || r.Subscribed(topic) }
+
+// Reconcile moves a member towards its target assignment, writes the change and returns the member after it. No exclusive
+// partition is read by two members: a member keeps it in its old epoch until it confirms the revocation, and only free
+// partitions are assigned.
+func (g *Core[K, D]) Reconcile(d *Decision, m *Member[K, D], r Step[K]) (*Member[K, D], error) {
+	next := m
+	switch revoked := m.State == Unrevoked && !r.Owned.anyOf(m.Revoking); {
+	case m.State == Unknown && (r.Owned == nil || len(r.Owned) > 0):
+		return nil, Refuse(kerr.FencedMemberEpoch, "The %s group member is in a unknown state. The member must abandon all its %s and rejoin.", g.spec.Kind, g.spec.Units)
+	case revoked && r.EpochPerRevocation:
+		next = g.advance(m, &r, m.Epoch+1)
+	case revoked, m.State != Unrevoked && !m.Reconciled(r.TargetEpoch):
+		next = g.advance(m, &r, m.Epoch)
+	case r.SubscriptionChanged:
+		next = g.shrink(m, &r)
+	}
+	if next == m || next.sameAssignment(m) {
+		return m, nil
+	}
+	g.WriteCurrent(d, next)
+	if !r.Untimed {
+		g.timeRevocation(d, next)
+	}
+	return next, nil
+}
+
+// shrink takes partitions of topics away that the member is not subscribed to any more; there is nothing else to do.
+func (g *Core[K, D]) shrink(m *Member[K, D], r *Step[K]) *Member[K, D] {
+	assigned, gone := m.Assigned.Split(func(topic K, _ int32) bool { return r.subscribed(topic) })
+	switch {
+	case len(gone) > 0:
+	case r.SubscribesNothing && len(m.Revoking) == 0:
+		return m.moved(m.Epoch, m.State, assigned, nil) // Kafka takes the step without having anything to do
+	default:
+		return m
+	}
+	if revoking := m.Revoking.Merge(gone); r.Owned.anyOf(revoking) {
+		return m.moved(m.Epoch, Unrevoked, assigned, revoking)
+	}
+	return m.moved(m.Epoch, m.State, assigned, m.Revoking)
+}
+
+// advance moves the member as far towards the target as free partitions allow. epoch is the one in which it stays while
+// revoking.
+func (g *Core[K, D]) advance(m *Member[K, D], r *Step[K], epoch int32) *Member[K, D] {
+	wanted := func(topic K, p int32) bool {
+		return Contains(r.Target, topic, p) && r.subscribed(topic)
+	}
+	assigned, revoking := m.Assigned.Split(wanted)
+	if len(revoking) > 0 && r.Owned.anyOf(revoking) {
+		return m.moved(epoch, Unrevoked, assigned, revoking)
+	}
+	state := Stable
+	var free Holding[K]
+	for _, t := range r.Target {
+		if !r.subscribed(t.Topic) {
+			continue
+		}
+		for _, p := range t.Partitions {
+			switch {
+			case assigned.Has(t.Topic, p):
+			case g.rules.Taken(m, t.Topic, p):
+				state = Unreleased
+			default:
+				free = free.add(t.Topic, p, r.TargetEpoch)
+			}
+		}
+	}
+	return m.moved(r.TargetEpoch, state, assigned.Merge(free), nil)
+}
+
+// HasSince reports whether the member has had a partition since an epoch or longer. It may then commit an offset for it with
+// that epoch (KIP-1251).
+func (m *Member[K, D]) HasSince(epoch int32, topic K, partition int32) bool {
+	since, ok := m.Assigned.Epoch(topic, partition)
+	if !ok {
+		since, ok = m.Revoking.Epoch(topic, partition)
+	}
+	return ok && since <= epoch
+}

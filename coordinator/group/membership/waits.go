@@ -1,0 +1,63 @@
+package membership
+
+import "time"
+
+// WaitFor is the reason why a group waits, for the console and tests.
+type WaitFor string
+
+const (
+	WaitRebalance WaitFor = "rebalance" // a classic group's join phase, until its members have joined
+	WaitSyncs     WaitFor = "syncs"     // members of a classic group that have joined, until they send SyncGroup
+	WaitJoin      WaitFor = "join"      // a JoinGroup without a response, until the join phase ends
+	WaitSync      WaitFor = "sync"      // a SyncGroup without a response, until the leader sends the assignment
+	WaitMemberID  WaitFor = "member id" // an unused member id, until a client joins with it
+)
+
+// Wait is one reason why a group waits.
+type Wait struct {
+	Group  string
+	For    WaitFor
+	Member string    // "" = the whole group
+	Until  time.Time // broker clock: when the wait ends, unless it is extended; zero = no timer
+}
+
+// Reasons why groups of the other kinds wait.
+const (
+	WaitAssignment WaitFor = "assignment" // for the assignment interval, before a new target assignment is computed
+	WaitRegexes    WaitFor = "regexes"    // the resolution of the group's regular expressions
+	WaitRevoke     WaitFor = "revoke"     // for a member to revoke partitions, until its rebalance timeout
+	WaitRelease    WaitFor = "release"    // for other members to release partitions of a member
+	WaitReconcile  WaitFor = "reconcile"  // for a heartbeat of a member that is not in the newest epoch yet
+	WaitRejoin     WaitFor = "rejoin"     // for a classic member that was told to rejoin
+	WaitResync     WaitFor = "resync"     // for the SyncGroup of a classic member that has joined
+)
+
+// Waits lists what the group waits for, then what its members do.
+func (g *Core[K, D]) Waits() (list []Wait) {
+	if len(g.Members) > 0 && g.Epoch > g.TargetEpoch {
+		list = append(list, Wait{Group: g.id, For: WaitAssignment, Until: g.AssignmentDue()})
+	}
+	for _, id := range g.MemberIDs() {
+		switch m := g.Members[id]; {
+		case m.State == Unrevoked:
+			list = append(list, Wait{g.id, WaitRevoke, id, g.Deadlines[id].at})
+		case m.State == Unreleased && g.AwaitsRelease(m):
+			list = append(list, Wait{Group: g.id, For: WaitRelease, Member: id})
+		case !m.Reconciled(g.TargetEpoch):
+			list = append(list, Wait{Group: g.id, For: WaitReconcile, Member: id})
+		}
+	}
+	return list
+}
+
+// AwaitsRelease reports whether another member still has a partition of this member's target assignment.
+func (g *Core[K, D]) AwaitsRelease(m *Member[K, D]) bool {
+	for _, t := range g.Target[m.ID] {
+		for _, p := range t.Partitions {
+			if !m.Assigned.Has(t.Topic, p) && g.rules.Taken(m, t.Topic, p) {
+				return true
+			}
+		}
+	}
+	return false
+}
