@@ -44,7 +44,12 @@ func (b *Broker) bind(budget *server.Budget) error {
 			o.Limits = func() server.Limits { return server.Limits{MaxConnections: mostConnections(vfs.OpenFileLimit()) / 4} }
 		} else {
 			o.Limits, o.Quotas, o.Wait = b.limits, b.clients, b.suspension.wait
-			o.ConnectionClosed = func(c *server.ConnState, _ string, _ bool) { b.telemetry.Disconnected(c.ID) }
+			o.ConnectionClosed = func(c *server.ConnState, _ string, _ bool) {
+				b.telemetry.Disconnected(c.ID)
+				if c.Shares {
+					b.shares.Disconnected(c.ID)
+				}
+			}
 			if b.o.Intercept != nil {
 				o.Dispatcher = b.o.Intercept(b.dispatcher)
 			}

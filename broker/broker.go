@@ -18,6 +18,7 @@ import (
 	"github.com/dohle-io/dohle/broker/peer"
 	"github.com/dohle-io/dohle/broker/replica"
 	"github.com/dohle-io/dohle/broker/server"
+	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/broker/telemetry"
 	"github.com/dohle-io/dohle/broker/throttle"
 	"github.com/dohle-io/dohle/config"
@@ -56,6 +57,7 @@ type Broker struct {
 	channel        *peer.ControllerChannel
 	gossip         *discovery.Gossip // nil without seeds
 	authorizer     *acl.Authorizer   // nil: everybody may do everything
+	shares         *share.Manager
 	toBrokers      *peer.Client
 	amongBrokers   *peer.Credentials // for the listener that brokers use among themselves
 	reconfigured   chan struct{}     // one slot: the broker's configuration has changed since the certificates were looked at
@@ -224,6 +226,7 @@ func (b *Broker) publish(img *metadata.Image, delta *metadata.Delta) {
 	if b.replicas != nil {
 		cordoned, before := b.cordonedDirs(), b.replicas.View().Config
 		b.replicas.Apply(img, delta)
+		b.shares.Publish()
 		for _, t := range b.coordinators {
 			t.publish(img, delta)
 		}

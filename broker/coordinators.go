@@ -9,6 +9,7 @@ import (
 
 	"github.com/dohle-io/dohle/broker/api"
 	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/coordinator"
 	"github.com/dohle-io/dohle/coordinator/group"
 	"github.com/dohle-io/dohle/coordinator/transaction"
@@ -98,6 +99,7 @@ func (b *Broker) openCoordinators(life int64, codecs *compress.Codecs) {
 		Environment: transaction.Environment{NodeID: b.cfg.NodeID(), Config: b.cfg, ProducerIDs: b.producerIDs, Log: b.logs.Of(loggers.Transaction, quiet)},
 		Clocks:      b.o.Clocks, Codecs: codecs, WriteMarkers: b.writeMarkers, Changed: b.o.Changed,
 	})
+	b.shares = share.New(share.Options{Replicas: b.replicas, State: b.shareState, Cluster: b, Clocks: b.o.Clocks, Codecs: codecs, Log: b.logs.Of(loggers.Group, quiet)})
 	topic := func(name string, c topicCoordinator) *internalTopic {
 		return &internalTopic{topicCoordinator: c, name: name, node: b.cfg.NodeID(), replicas: b.replicas, wake: replica.NewWake()}
 	}
@@ -113,3 +115,6 @@ func (b *Broker) Groups() *group.Coordinator { return b.groups }
 
 // Transactions is this node's transaction coordinator; nil without the broker role.
 func (b *Broker) Transactions() *transaction.Coordinator { return b.transactions }
+
+// Shares delivers this node's records to share groups; nil without the broker role.
+func (b *Broker) Shares() *share.Manager { return b.shares }

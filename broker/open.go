@@ -240,7 +240,7 @@ func (b *Broker) handle(life int64) error {
 	*b.handlers = api.Handlers{
 		NodeID: b.cfg.NodeID(), ClusterID: b.clusterID, Config: b.cfg, Clock: clock, Log: apiLog, Loggers: b.logs, Images: b.images, Clients: b.clients,
 		Quorum: b.quorum, Rand: api.NewSharedRand(b.o.rngFrom(life, rngClients)), Authorizer: b.authorizer,
-		Replicas: b.replicas, Store: b.store, Controllers: b.channel,
+		Replicas: b.replicas, Store: b.store, Controllers: b.channel, Shares: b.shares,
 		Fetch:       fetch.NewHandler(b.replicas, b.cfg, clock, b.o.rngFrom(life, rngSessions), apiLog),
 		Produce:     produce.NewHandler(b.replicas, b, b.o.Clocks, apiLog),
 		ProducerIDs: b.producerIDs, CheckCertificates: b.checkCertificates,

@@ -110,6 +110,7 @@ func (b *Broker) bringUp(ctx context.Context) error {
 		b.start(clientSide, "coordinator of "+t.name, t.Run)
 		b.start(clientSide, "high watermarks of "+t.name, t.watch)
 	}
+	b.start(clientSide, "share partitions", b.shares.Run)
 	b.start(clientSide, "client listeners", b.clientServer.Run)
 	b.start(clientSide, "topics on demand", b.dispatcher.Run)
 	b.start(clientSide, "log directories", b.watchDirs)

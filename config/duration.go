@@ -15,17 +15,31 @@ func checkAutoOffsetReset(name, s string) error {
 	if s == "earliest" || s == "latest" {
 		return nil
 	}
-	if after, ok := strings.CutPrefix(s, "by_duration:"); ok && durationOK(after) {
+	if _, ok := resetAge(s); ok {
 		return nil
 	}
 	return refuse(name, s, "Invalid value `"+s+"` for configuration "+name+
 		". The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.")
 }
 
-func durationOK(s string) bool {
+// ResetTimestamp returns the timestamp, as ListOffsets takes it, at which a valid share.auto.offset.reset begins: -1 for
+// the latest offset, -2 for the earliest, else milliseconds like now.
+func ResetTimestamp(reset string, now int64) int64 {
+	if age, ok := resetAge(reset); ok {
+		return max(now-age, 0)
+	}
+	if reset == "earliest" {
+		return -2
+	}
+	return -1
+}
+
+// resetAge returns the duration after "by_duration:" in milliseconds, at most some thousand years.
+func resetAge(s string) (millis int64, ok bool) {
+	s, ok = strings.CutPrefix(s, "by_duration:")
 	m := isoDuration.FindStringSubmatch(s)
-	if m == nil || strings.EqualFold(m[3], "T") || m[2]+m[4]+m[5]+m[6] == "" {
-		return false
+	if !ok || m == nil || strings.EqualFold(m[3], "T") || m[2]+m[4]+m[5]+m[6] == "" {
+		return 0, false
 	}
 	total := new(big.Int)
 	for _, unit := range []struct {
@@ -37,12 +51,16 @@ func durationOK(s string) bool {
 		}
 		n, ok := new(big.Int).SetString(strings.TrimPrefix(unit.text, "+"), 10)
 		if !ok || len(unit.text) > 20 {
-			return false
+			return 0, false
 		}
 		total.Add(total, n.Mul(n, big.NewInt(unit.seconds)))
 	}
 	if m[1] == "-" {
 		total.Neg(total)
 	}
-	return total.IsInt64() && total.Sign() >= 0
+	fraction := parseInt((m[7] + "000")[:3])
+	if strings.HasPrefix(m[6], "-") != (m[1] == "-") {
+		fraction = -fraction
+	}
+	return min(total.Int64(), 1<<40)*1000 + fraction, total.IsInt64() && total.Sign() >= 0
 }

@@ -233,6 +233,20 @@ var effects = map[string]string{
 	"AddPartitionsToTxnRetryBackoffMs":                     "Pause before another try to verify a transaction.",
 	"AddPartitionsToTxnRetryBackoffMaxMs":                  "Longest time to try to verify a transaction.",
 
+	// delivery to share groups
+	"GroupShareMaxShareSessions":                  "Share sessions that a broker keeps, one for each member that fetches from it.",
+	"ShareAutoOffsetReset":                        "Where a share group begins in a partition that it has not read before.",
+	"ShareDeliveryCountLimit":                     "How often a record is delivered before it is archived.",
+	"ShareIsolationLevel":                         "With read_committed, members get no records of open or aborted transactions.",
+	"SharePartitionMaxRecordLocks":                "How far a share group may read beyond its first unfinished record in a partition.",
+	"ShareRecordLockDurationMs":                   "How long a member has to acknowledge a record before it is delivered again.",
+	"ShareRenewAcknowledgeEnable":                 "Whether members may renew their locks.",
+	"ErrorsDeadletterqueueTopicName":              "The topic that gets a dead letter for each record that is rejected or delivered too often.",
+	"ErrorsDeadletterqueueCopyRecordEnable":       "Dead letters have the key and value of their record.",
+	"ErrorsDeadletterqueueGroupEnable":            "Share groups may write dead letters to this topic.",
+	"ErrorsDeadletterqueueTopicNamePrefix":        "Names of dead-letter topics must begin with this.",
+	"ErrorsDeadletterqueueAutoCreateTopicsEnable": "A missing dead-letter topic is created.",
+
 	// share groups
 	"ShareCoordinatorStateTopicNumPartitions":          "Partitions of the share state topic.",
 	"ShareCoordinatorStateTopicReplicationFactor":      "Replicas of the share state topic.",

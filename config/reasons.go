@@ -13,7 +13,6 @@ var reasons = []struct{ pattern, text string }{
 	{"follower.fetch.last.tiered.offset.enable", "Tiered storage is not served yet."},
 	{"group.share.*", "Share groups are not served yet."},
 	{"share.*", "Share groups are not served yet."},
-	{"errors.deadletterqueue.*", "Share groups are not served yet."},
 	{"group.streams.*", "Streams groups are not served yet."},
 	{"streams.*", "Streams groups are not served yet."},
 	{"transaction.two.phase.commit.enable", "Two-phase commit is not served yet."},

@@ -11,6 +11,7 @@ import (
 	"github.com/dohle-io/dohle/broker/fetch"
 	"github.com/dohle-io/dohle/broker/produce"
 	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/broker/telemetry"
 	"github.com/dohle-io/dohle/broker/throttle"
 	"github.com/dohle-io/dohle/config"
@@ -47,6 +48,7 @@ type Handlers struct {
 	Store       *storage.Store   // log directories
 	Fetch       *fetch.Handler
 	Produce     *produce.Handler
+	Shares      *share.Manager
 	ProducerIDs *IDBlocks
 	Groups      Groups           // the group coordinator
 	Controllers ControllerClient // the way to the active controller

@@ -86,6 +86,8 @@ var Table = []API{
 	assignReplicasToDirs,        // 73
 	listConfigResources,         // 74
 	describeTopicPartitions,     // 75
+	shareFetch,                  // 78
+	shareAcknowledge,            // 79
 	addRaftVoter,                // 80
 	removeRaftVoter,             // 81
 	updateRaftVoter,             // 82

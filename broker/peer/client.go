@@ -108,6 +108,7 @@ type lane uint8
 const (
 	laneDefault    lane = iota
 	laneFetch           // Fetch, FetchSnapshot: parked by the other side
+	laneProduce         // dead letters: wait for replicas
 	laneHeartbeat       // BrokerRegistration, BrokerHeartbeat: the controller ties a session to their connection
 	laneEnvelope        // forwarded requests: wait for a commit
 	laneMarkers         // WriteTxnMarkers: waits for replicas
@@ -120,6 +121,8 @@ const shareStateLanes = 32
 
 func laneOf(key int16) lane {
 	switch key {
+	case 0:
+		return laneProduce
 	case 1, 59:
 		return laneFetch
 	case 62, 63:

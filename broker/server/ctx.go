@@ -34,7 +34,8 @@ type ConnState struct {
 	ID              uint64 // unique in this process, from 1
 	SoftwareName    string // ApiVersions v3+ (KIP-511), "" before
 	SoftwareVersion string
-	Fetch, Produce  any // buffers that packages fetch and produce keep here between their requests
+	Shares          bool // a share session was opened over it
+	Fetch, Produce  any  // buffers that packages fetch and produce keep here between their requests
 }
 
 // ReleaseFrame frees the request's bytes and their budget before the handler returns. Records fields alias these bytes

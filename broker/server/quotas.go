@@ -70,7 +70,7 @@ func (k *conn) charge(req kmsg.Request, a Answer) time.Duration {
 	u := &k.usage
 	worked := u.worked(k.now())
 	switch r := req.(type) {
-	case *kmsg.FetchRequest:
+	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
 		return u.pause
 	case *kmsg.WriteTxnMarkersRequest:
 		return 0

@@ -17,6 +17,7 @@ type Slice struct {
 	pos  int64
 	n    int64
 	base int64
+	more bool
 }
 
 // Len is the number of bytes.
@@ -28,6 +29,21 @@ func (s Slice) BaseOffset() int64 {
 		return -1
 	}
 	return s.base
+}
+
+// Partial reports whether the read had more batches below its end: beyond its byte limit, or in the next segment.
+func (s Slice) Partial() bool { return s.more }
+
+// Headers calls visit with the header of each batch, valid during the call, until it returns false.
+func (s Slice) Headers(visit func(h record.Batch) bool) error {
+	_, err := Headers(s.seg.logName(), s.file, s.pos, s.pos+s.n, func(h record.Batch, _ int64) bool { return visit(h) })
+	return err
+}
+
+// Part returns the batches between two byte positions of s, which it replaces. base is the offset of the first of them.
+func (s Slice) Part(from, to int, base int64) Slice {
+	s.pos, s.n, s.base = s.pos+int64(from), int64(to-from), base
+	return s
 }
 
 // ReadAt reads bytes of the range. If a truncation has removed some of them it fails with ErrCut.
@@ -97,6 +113,7 @@ func (v View) Read(offset, maxBytes, end int64, wholeFirst bool) (s Slice, beyon
 	if limit <= first.pos {
 		return Slice{}, false, nil
 	}
+	more := end > v.End || limit-first.pos > maxBytes
 	if limit-first.pos > maxBytes {
 		if first.size == 0 {
 			if first.size, err = batchSizeAt(f, first.pos); err != nil {
@@ -119,7 +136,7 @@ func (v View) Read(offset, maxBytes, end int64, wholeFirst bool) (s Slice, beyon
 			v.remember(cut)
 		}
 	}
-	return Slice{seg: v.Segment, file: f, pos: first.pos, n: limit - first.pos, base: first.base}, false, nil
+	return Slice{seg: v.Segment, file: f, pos: first.pos, n: limit - first.pos, base: first.base, more: more}, false, nil
 }
 
 func batchSizeAt(f vfs.File, pos int64) (int64, error) {

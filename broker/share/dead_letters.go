@@ -1,0 +1,232 @@
+package share
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/broker/share/inflight"
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/protocol/record"
+)
+
+// A record gets its dead letter in three steps: it is stored as Archiving, the letter is written, it is stored as
+// Archived. A leader that does not know whether the second step was done looks at the end of the dead-letter topic.
+//
+// So that an old leader does not write after the new one has looked, a leader sends letters only within letterLease
+// after the share coordinator has accepted its epoch, and waits that long before it looks.
+const letterLease = time.Second
+
+// Headers of a dead letter. The first four name its record.
+const (
+	headerTopic      = "__dlq.errors.topic"
+	headerPartition  = "__dlq.errors.partition"
+	headerOffset     = "__dlq.errors.offset"
+	headerGroup      = "__dlq.errors.group"
+	headerDeliveries = "__dlq.errors.delivery.count"
+	headerMessage    = "__dlq.errors.message"
+)
+
+// archive writes dead letters until none is due. With unsure, some of those that are due may have been written.
+func (p *partition) archive(unsure bool) {
+	for p.ctx.Err() == nil {
+		p.mu.Lock()
+		due := p.window.Failed()
+		p.archiving = len(due) > 0
+		p.mu.Unlock()
+		if len(due) == 0 {
+			p.work.send()
+			return
+		}
+		done, err := p.writeLetters(due, &unsure)
+		if p.ctx.Err() != nil || err != nil && !errors.Is(err, errRefused) {
+			p.pause(err, "dead letters of a share group can't be written yet")
+			continue
+		}
+		if err != nil {
+			for _, f := range done {
+				p.m.Counts.LostLetters.Add(f.Len())
+			}
+			p.warn(err).Int64("from", done[0].First).Int64("to", done[len(done)-1].Last).Msg("records of a share group are archived without dead letters")
+		}
+		p.mu.Lock()
+		p.window.Archive(done)
+		p.mu.Unlock()
+		p.m.save(p.ctx, p) // run repeats it after an error, and no letter is written until then
+	}
+}
+
+// writeLetters writes one batch of dead letters, or if unsure looks for those of the last batch. It returns the records
+// that have theirs, or with errRefused those that will get none.
+func (p *partition) writeLetters(due []inflight.Failed, unsure *bool) (done []inflight.Failed, err error) {
+	if *unsure {
+		if err := clock.Sleep(p.ctx, p.m.o.Clocks.Real, letterLease); err != nil {
+			return nil, err
+		}
+	}
+	to, err := p.letterTopic()
+	if err != nil {
+		return due, err
+	}
+	if *unsure {
+		done, err = p.findLetters(to, due)
+		if errors.Is(err, errRefused) { // brokers may not read the topic: a second letter is better than none
+			err = nil
+		}
+		*unsure = err != nil
+		return done, err
+	}
+	batch, done, err := p.letters(due, to.maxBytes)
+	if err == nil {
+		err = p.renewLease()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err = to.produce(p.ctx, batch); err == nil {
+		p.m.Counts.DeadLetters.Add(int64(len(done)))
+	}
+	*unsure = err != nil && !errors.Is(err, errRefused)
+	return done, err
+}
+
+// renewLease asks the share coordinator whether this broker still leads. If the answer takes too long each time, the
+// coordinator is slow rather than this process suspended, and the letters are written all the same.
+func (p *partition) renewLease() error {
+	for range 3 {
+		began := p.m.o.Clocks.Real.Now()
+		p.mu.Lock()
+		p.window.Touch()
+		p.mu.Unlock()
+		if err := p.m.save(p.ctx, p)[0]; err != nil || p.m.o.Clocks.Real.Now().Sub(began) < letterLease/2 {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxLetterOverhead is the most bytes that the lengths, offset and timestamp of a letter take.
+const maxLetterOverhead = 48
+
+// letters returns a batch with the letters of the first records that are due, and those records one by one. A letter
+// has no copy of key and value if the log has deleted them, or if they don't fit into a batch.
+func (p *partition) letters(due []inflight.Failed, maxBytes int) (_ record.Batch, done []inflight.Failed, _ error) {
+	copies := config.ErrorsDeadletterqueueCopyRecordEnable.Get(p.m.settings(p.group).config)
+	from := originals{p: p, last: -1}
+	defer from.reader.Close()
+	b := record.NewBuilder(record.NewOptions())
+fill:
+	for _, f := range due {
+		for offset, last := f.First, f.Last; offset <= last; offset++ {
+			f.First, f.Last = offset, offset
+			headers, size := p.headers(f), maxLetterOverhead
+			for _, h := range headers {
+				size += len(h.Key) + len(h.Value)
+			}
+			var r record.Record
+			if copies {
+				var err error
+				if r, err = from.at(offset); err != nil {
+					return nil, nil, err
+				}
+			}
+			if b.Size()+size+len(r.Key)+len(r.Value) > maxBytes {
+				if b.Len() > 0 {
+					break fill
+				}
+				r.Key, r.Value = nil, nil
+			}
+			b.Add(p.m.now(), r.Key, r.Value, headers...)
+			if done = append(done, f); b.Size() >= letterBatchBytes {
+				break fill
+			}
+		}
+	}
+	batch, err := b.Build()
+	return batch, done, err
+}
+
+// headers returns those of the letter for the record at f.First.
+func (p *partition) headers(f inflight.Failed) []record.Header {
+	message := "Offset delivery count exceeded the threshold."
+	if f.Rejected {
+		message = "Offset rejected by client."
+	}
+	return []record.Header{
+		{Key: headerTopic, Value: []byte(p.name)},
+		{Key: headerPartition, Value: strconv.AppendInt(nil, int64(p.index), 10)},
+		{Key: headerOffset, Value: strconv.AppendInt(nil, f.First, 10)},
+		{Key: headerGroup, Value: []byte(p.group.id)},
+		{Key: headerDeliveries, Value: strconv.AppendInt(nil, int64(f.Deliveries), 10)},
+		{Key: headerMessage, Value: []byte(message)},
+	}
+}
+
+// offsetIn returns the offset of the record that a letter is about, if it is one of this share partition.
+func (p *partition) offsetIn(letter *record.Record) (offset int64, ok bool) {
+	own := map[string]string{headerTopic: p.name, headerPartition: strconv.Itoa(int(p.index)), headerGroup: p.group.id}
+	for name, value := range letter.AllHeaders() {
+		if string(name) == headerOffset {
+			n, err := strconv.ParseInt(string(value), 10, 64)
+			offset, ok = n, err == nil
+		} else if string(value) == own[string(name)] {
+			delete(own, string(name))
+		}
+	}
+	return offset, ok && len(own) == 0
+}
+
+// findLetters returns those of the due records that the partition's last batch of letters is about. Earlier batches
+// don't matter: their records were stored as Archived before the next was written.
+func (p *partition) findLetters(in *letterTopic, due []inflight.Failed) (found []inflight.Failed, err error) {
+	offsets, err := in.lastBatch(p.ctx, p.offsetIn)
+	slices.Sort(offsets)
+	for _, offset := range slices.Compact(offsets) {
+		for len(due) > 0 && due[0].Last < offset {
+			due = due[1:]
+		}
+		if len(due) > 0 && due[0].First <= offset {
+			found = append(found, inflight.Failed{Range: inflight.Range{First: offset, Last: offset}})
+		}
+	}
+	return found, err
+}
+
+// originals reads records of the partition's log at ascending offsets, and decodes each batch once.
+type originals struct {
+	p      *partition
+	reader record.Reader
+	last   int64 // offset of the batch in reader
+	more   bool  // reader is at a record
+}
+
+// at returns the record at an offset, valid until the next call; an empty one if it is deleted or damaged.
+func (o *originals) at(offset int64) (none record.Record, _ error) {
+	if offset > o.last {
+		log := o.p.log.Log()
+		stored, err := log.ReadBytes(offset, 1, log.LogEndOffset())
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			return none, nil
+		}
+		if len(stored) == 0 {
+			return none, err
+		}
+		batch, err := record.Stored(stored).Batch(o.p.m.o.Codecs)
+		if err != nil {
+			return none, nil
+		}
+		o.reader.Reset(batch, o.p.m.o.Codecs, 0)
+		o.last, o.more = batch.LastOffset(), o.reader.Next()
+	}
+	for o.more && o.reader.Record().Offset < offset {
+		o.more = o.reader.Next()
+	}
+	if !o.more || o.reader.Record().Offset != offset {
+		return none, nil
+	}
+	return *o.reader.Record(), nil
+}

@@ -1,0 +1,291 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/server"
+	"github.com/dohle-io/dohle/broker/share/inflight"
+	"github.com/dohle-io/dohle/internal/clock"
+)
+
+// Values of ShareAcquireMode (KIP-1206).
+const (
+	batchOptimized = 0
+	recordLimit    = 1
+)
+
+// fetch is one ShareFetch in progress.
+type fetch struct {
+	m       *Manager
+	c       *server.Ctx
+	req     *kmsg.ShareFetchRequest
+	session *session
+	sources []source // the partitions of the session
+}
+
+// source is a partition of a fetch, and what it has given.
+type source struct {
+	entry
+	delivery
+	missing bool // it does not exist
+	p       *partition
+	watch   *replica.Watch
+	err     error
+}
+
+// Fetch answers ShareFetch. It stores the request's acknowledgements, then locks records for the member, and waits as
+// long as the request allows if there are too few.
+func (m *Manager) Fetch(c *server.Ctx, req *kmsg.ShareFetchRequest) server.Answer {
+	f := &fetch{m: m, c: c, req: req}
+	ctx, acks := c.Park(), acknowledgementsOf(req)
+	if err := f.begin(acks != nil); err != nil {
+		if errors.Is(err, kerr.ShareSessionLimitReached) { // the client would ask again at once
+			clock.Sleep(ctx, m.o.Clocks.Real, f.remaining()) //nolint:errcheck // the answer is the same
+		}
+		return f.refuse(err)
+	}
+	if acks != nil {
+		acks = m.acknowledge(c, f.session, acks, req.IsRenewAck)
+	}
+	switch {
+	case req.ShareSessionEpoch == closeEpoch:
+		m.close(c.Context, f.session)
+	case !req.IsRenewAck:
+		if err := f.collect(ctx); err != nil {
+			return f.refuse(err)
+		}
+	}
+	return f.answer(acks)
+}
+
+// acknowledgementsOf returns one for each partition of a request; nil if none has anything in it.
+func acknowledgementsOf(req *kmsg.ShareFetchRequest) (list []acknowledgement) {
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			list = append(list, acknowledgement{key: key{t.TopicID, p.Partition}, acks: acksOf(p.AcknowledgementBatches)})
+		}
+	}
+	if !slices.ContainsFunc(list, func(a acknowledgement) bool { return len(a.acks) > 0 }) {
+		return nil
+	}
+	return list
+}
+
+// remaining returns how long the request may still wait.
+func (f *fetch) remaining() time.Duration {
+	return time.Duration(f.req.MaxWaitMillis)*time.Millisecond - f.m.o.Clocks.Real.Now().Sub(f.c.Now)
+}
+
+// begin checks the request, opens or continues its session, and lists the partitions.
+func (f *fetch) begin(acknowledges bool) (err error) {
+	m, req := f.m, f.req
+	if err := m.admit(f.c, req.GroupID, req.MemberID); err != nil {
+		return err
+	}
+	switch {
+	case req.IsRenewAck && (req.MaxBytes != 0 || req.MinBytes != 0 || req.MaxRecords != 0 || req.MaxWaitMillis != 0):
+		return kerr.InvalidRequest
+	case req.ShareSessionEpoch != openEpoch:
+		f.session, err = m.resume(*req.GroupID, *req.MemberID, req.ShareSessionEpoch)
+	case acknowledges:
+		return kerr.InvalidRequest
+	default:
+		f.session, err = m.open(*req.GroupID, *req.MemberID, f.c.Conn)
+	}
+	if err != nil || req.ShareSessionEpoch == closeEpoch {
+		return err
+	}
+	m.mu.Lock()
+	entries := f.session.entries
+	m.mu.Unlock()
+	entries = updated(entries, req)
+	view := m.o.Replicas.View()
+	f.sources = make([]source, len(entries))
+	for i, e := range entries {
+		topic := view.ByID(e.topic)
+		if topic != nil {
+			e.name = topic.Name
+		}
+		f.sources[i] = source{entry: e, missing: !topic.Exists(e.index)}
+	}
+	return f.remember()
+}
+
+// remember stores the partitions in the session, unless the request is outdated.
+func (f *fetch) remember() error {
+	var entries []entry
+	missing := 0
+	for i := range f.sources {
+		s := &f.sources[i]
+		if s.missing {
+			if missing++; missing > maxMissing {
+				continue
+			}
+		}
+		entries = append(entries, s.entry)
+	}
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	err := f.outdatedLocked()
+	if err == nil {
+		f.session.entries = entries
+	}
+	return err
+}
+
+// outdatedLocked returns an error if the member has gone on over another connection, and won't read this response.
+func (f *fetch) outdatedLocked() error {
+	switch {
+	case f.session.closed:
+		return kerr.ShareSessionNotFound
+	case f.session.epoch != nextEpoch(f.req.ShareSessionEpoch):
+		return kerr.InvalidShareSessionEpoch
+	}
+	return nil
+}
+
+// collect gets records or an error from the partitions. Each request begins with another one, so that all have their turn.
+func (f *fetch) collect(ctx context.Context) error {
+	view := f.m.o.Replicas.View()
+	var live []*source
+	for i := range f.sources {
+		s := &f.sources[i]
+		if s.name == "" {
+			s.err = kerr.UnknownTopicID
+		} else if s.err = readable(f.c, s.name, view.ByID(s.topic), s.index); s.err == nil {
+			live = append(live, s)
+		}
+	}
+	switch req := f.req; {
+	case len(live) == 0:
+		return nil
+	case req.ShareAcquireMode != batchOptimized && req.ShareAcquireMode != recordLimit:
+		return kerr.UnknownServerError
+	case req.MaxRecords == 0 || req.MaxBytes == 0:
+		return nil
+	}
+	if first := int(f.req.ShareSessionEpoch) % len(live); first > 0 {
+		live = slices.Concat(live[first:], live[:first])
+	}
+	live, err := f.attach(view, live)
+	if err != nil || len(live) == 0 {
+		return err
+	}
+	if !f.look(live, f.remaining() <= 0) {
+		f.wait(ctx, live)
+	}
+	for _, s := range live {
+		if s.unsaved {
+			if s.err = f.m.save(f.c.Context, s.p)[0]; s.err != nil {
+				s.undo(f.session.member)
+			}
+		}
+	}
+	return nil
+}
+
+// attach finds the share partitions of sources, and returns the sources that this broker leads.
+func (f *fetch) attach(view *replica.View, sources []*source) ([]*source, error) {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.outdatedLocked(); err != nil {
+		return nil, err
+	}
+	for _, s := range sources {
+		if s.p, s.err = f.m.partitionLocked(f.session.group, view.ByID(s.topic), s.index); s.err == nil && f.req.MaxBytes < 0 {
+			s.err = kerr.UnknownServerError
+		}
+	}
+	return slices.DeleteFunc(sources, func(s *source) bool { return s.err != nil }), nil
+}
+
+// look locks records if there are enough, or with last any, and reports whether the request is to be answered now.
+func (f *fetch) look(live []*source, last bool) bool {
+	set := f.m.settings(f.session.group)
+	maxBytes := f.c.MostFetched(min(int(f.req.MaxBytes), set.maxBytes))
+	minBytes := min(int(f.req.MinBytes), maxBytes)
+	if minBytes > 1 && !last || f.req.MaxRecords < 0 {
+		if bytes, urgent := f.take(live, nil, maxBytes, set); bytes < minBytes && !urgent {
+			return last
+		}
+	}
+	demand := inflight.Demand{Member: f.session.member, MaxRecords: int64(f.req.MaxRecords), BatchSize: int64(f.req.BatchSize), Exact: f.req.ShareAcquireMode == recordLimit}
+	bytes, urgent := f.take(live, &demand, maxBytes, set)
+	return bytes > 0 || urgent || last || (minBytes <= 0 || demand.MaxRecords < 0) && slices.ContainsFunc(live, func(s *source) bool { return s.open })
+}
+
+// take locks records of the sources and returns their size; without a demand it only measures them. urgent says that
+// waiting makes no sense. A partition that can't be loaded ends no wait, or its client would ask without a pause.
+func (f *fetch) take(live []*source, demand *inflight.Demand, maxBytes int, set *settings) (bytes int, urgent bool) {
+	for _, s := range live {
+		room, wholeFirst := maxBytes-bytes, bytes == 0
+		if demand != nil && demand.MaxRecords <= 0 {
+			room, wholeFirst = 0, false
+		}
+		for s.again = true; s.again && f.c.Context.Err() == nil; {
+			s.delivery, s.err = s.p.take(demand, room, wholeFirst, set)
+		}
+		bytes += s.records.Len()
+		urgent = urgent || s.err != nil && s.loaded
+		if demand == nil {
+			urgent = urgent || s.records.Partial()
+			s.undo("")
+		}
+		for _, r := range s.acquired {
+			demand.MaxRecords -= r.Len()
+		}
+	}
+	return bytes, urgent
+}
+
+// undo gives back the records of a source.
+func (s *source) undo(member string) {
+	if len(s.acquired) > 0 {
+		s.p.undo(member, s.acquired)
+	}
+	s.records.Release()
+	s.delivery = delivery{loaded: s.loaded, open: s.open}
+}
+
+// wait looks again whenever there may be records, until the request is to be answered.
+func (f *fetch) wait(ctx context.Context, live []*source) {
+	w, logs := &waiter{wake: make(signal, 1), eager: f.req.MinBytes <= 1}, replica.NewWake()
+	bound := f.m.settings(f.session.group).bound
+	for _, s := range live {
+		s.watch = s.p.log.NewWatch(logs, bound, nil)
+		s.p.enqueue(w)
+	}
+	timer := f.m.o.Clocks.Real.NewTimer(f.remaining())
+	defer func() {
+		timer.Stop()
+		for _, s := range live {
+			s.watch.Disarm()
+			s.p.dequeue(w)
+		}
+	}()
+	for last := false; ; {
+		for _, s := range live { // before looking, so that no record arrives unnoticed in between
+			if s.p.hasTurn(w) {
+				s.watch.Arm(s.p.log.Offset(bound) + 1)
+			}
+		}
+		if f.look(live, last) {
+			return
+		}
+		select {
+		case <-w.wake:
+		case <-logs.C():
+		case <-timer.C():
+			last = true
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,20 @@
+// Package inflight decides which records of one partition the members of a share group get (KIP-932). It does no I/O,
+// takes no lock and reads no clock; package share does that around it.
+//
+// A Window has the state of every record from the first that the group is not done with to the last that was delivered:
+//
+//	            Acquire              accept
+//	Available ──────────► Acquired ──────────► Acknowledged
+//	    ▲                  │    │
+//	    └──────────────────┘    └────────────► Archiving ──────────► Archived
+//	    release, the lock        reject, or        the dead letter is written;
+//	    expires, or the          released after    without a dead-letter topic
+//	    session ends             the last delivery at once
+//
+// Invariants.
+//   - A record is locked by at most one member.
+//   - Locks are not stored. Every end of a lock is: until then the record is not delivered again, gets no dead letter,
+//     and the start offset does not pass it.
+//   - An acknowledgement that is refused changes the state of no record.
+//   - Memory and time depend on the number of ranges with equal state, not on the number of records.
+package inflight

@@ -1,0 +1,194 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/metadata"
+	"github.com/dohle-io/dohle/protocol/record"
+)
+
+const (
+	letterBatchBytes = 1 << 20  // a batch of letters ends at this size, even if the topic takes more
+	maxSearchBytes   = 64 << 20 // of the end of a dead-letter topic are searched; beyond that a letter is written again
+)
+
+// errRefused says that trying again won't help. The records are then archived without letters, as in Apache Kafka.
+var errRefused = errors.New("the dead-letter topic can't be used")
+
+var errIncomplete = errors.New("the response does not name what was asked for")
+
+// letterTopic is the partition of a dead-letter topic to which a share partition writes.
+type letterTopic struct {
+	*metadata.Topic
+	m        *Manager
+	index    int32
+	maxBytes int           // max.message.bytes
+	timeout  time.Duration // of a request: long enough for the cluster to replace a leader that hangs
+}
+
+// letterTopic returns where the partition's dead letters go now. It creates the topic if that is allowed.
+func (p *partition) letterTopic() (*letterTopic, error) {
+	for attempt := 0; ; attempt++ {
+		set := p.m.settings(p.group)
+		img, broker := set.view.Image, set.view.Config
+		name, prefix := config.ErrorsDeadletterqueueTopicName.Get(set.config), config.ErrorsDeadletterqueueTopicNamePrefix.Get(broker)
+		topic, own := img.Topics.ByName(name), config.TopicView(broker, img.Configs.Topic(name))
+		var err error
+		switch {
+		case name == "":
+			err = fmt.Errorf("%w: the group has no errors.deadletterqueue.topic.name any more", errRefused)
+		case !strings.HasPrefix(name, prefix):
+			err = fmt.Errorf("%w: %s does not begin with %q, the brokers' errors.deadletterqueue.topic.name.prefix", errRefused, name, prefix)
+		case topic != nil && !config.ErrorsDeadletterqueueGroupEnable.Get(own):
+			err = fmt.Errorf("%w: set errors.deadletterqueue.group.enable=true on topic %s", errRefused, name)
+		case topic != nil && len(topic.Partitions) > 0:
+			return &letterTopic{Topic: topic, m: p.m, index: p.index % int32(len(topic.Partitions)), maxBytes: int(config.MaxMessageBytes.Get(own)),
+				timeout: config.BrokerSessionTimeoutMs.Get(broker) + 2*time.Second}, nil
+		case !config.ErrorsDeadletterqueueAutoCreateTopicsEnable.Get(broker):
+			err = fmt.Errorf("%w: create topic %s, or set errors.deadletterqueue.auto.create.topics.enable=true on the brokers", errRefused, name)
+		case attempt == 0:
+			err = p.m.createLetterTopic(p.ctx, name)
+		case attempt < 100: // until this broker's image has it
+			err = clock.Sleep(p.ctx, p.m.o.Clocks.Real, 10*time.Millisecond)
+		default:
+			err = kerr.UnknownTopicOrPartition
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (m *Manager) createLetterTopic(ctx context.Context, name string) error {
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: -1, ReplicationFactor: -1, Configs: []kmsg.CreateTopicsRequestTopicConfig{
+		{Name: config.ErrorsDeadletterqueueGroupEnable.Name(), Value: new("true")},
+		{Name: config.MessageTimestampType.Name(), Value: new("CreateTime")},
+	}}}
+	ctx, cancel := clock.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	resp, err := m.o.Cluster.AskController(ctx, req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
+		if t.ErrorCode != kerr.TopicAlreadyExists.Code {
+			return outcome(t.ErrorCode)
+		}
+	}
+	return nil
+}
+
+// outcome returns the error of a code, with errRefused if it is not retriable.
+func outcome(code int16) error {
+	err := kerr.ErrorForCode(code)
+	if err != nil && !kerr.IsRetriable(err) {
+		return fmt.Errorf("%w: %w", errRefused, err)
+	}
+	return err
+}
+
+func (t *letterTopic) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := clock.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	return t.m.o.Cluster.Ask(ctx, t.Partition(t.index).Leader, req)
+}
+
+// produce appends a batch with acks=all.
+func (t *letterTopic) produce(ctx context.Context, batch record.Batch) error {
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.TimeoutMillis = replica.AcksAll, int32(t.timeout.Milliseconds())
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: t.Name, TopicID: t.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: t.index, Records: batch}}}}
+	resp, err := t.ask(ctx, req)
+	if err != nil {
+		return err
+	}
+	if topics := resp.(*kmsg.ProduceResponse).Topics; len(topics) == 1 && len(topics[0].Partitions) == 1 {
+		return outcome(topics[0].Partitions[0].ErrorCode)
+	}
+	return errIncomplete
+}
+
+// lastBatch returns what pick finds in the records of the last batch in which it finds anything. It waits until all
+// that the leader has is committed.
+func (t *letterTopic) lastBatch(ctx context.Context, pick func(*record.Record) (int64, bool)) (last []int64, _ error) {
+	start, err := t.offset(ctx, replica.TimestampEarliest)
+	if err != nil {
+		return nil, err
+	}
+	end, err := t.offset(ctx, replica.TimestampLatest)
+	if err != nil {
+		return nil, err
+	}
+	var reader record.Reader
+	defer reader.Close()
+	for step, searched := int64(16), 0; last == nil && end > start && searched < maxSearchBytes; step *= 2 {
+		from := max(start, end-step)
+		for next := from; next < end; {
+			rest, err := t.read(ctx, next)
+			if err != nil {
+				return nil, err
+			}
+			searched += len(rest)
+			for first := true; next < end; first = false {
+				var batch record.Batch
+				if batch, rest, err = record.Next(rest); err != nil && first {
+					return nil, fmt.Errorf("offset %d of %s is not committed yet: %w", next, t.Name, err)
+				} else if err != nil {
+					break
+				}
+				var picked []int64
+				for reader.Reset(batch, t.m.o.Codecs, 0); reader.Next(); {
+					if value, ok := pick(reader.Record()); ok {
+						picked = append(picked, value)
+						last = picked
+					}
+				}
+				next = batch.NextOffset()
+			}
+		}
+		end = from
+	}
+	return last, nil
+}
+
+// offset returns the start or the end of the leader's log, including what is not committed.
+func (t *letterTopic) offset(ctx context.Context, timestamp int64) (int64, error) {
+	req, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
+	req.ReplicaID, p.Partition, p.Timestamp, p.CurrentLeaderEpoch = replica.DebuggingID, t.index, timestamp, t.Partition(t.index).LeaderEpoch
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: t.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	resp, err := t.ask(ctx, req)
+	if err != nil {
+		return 0, err
+	}
+	if topics := resp.(*kmsg.ListOffsetsResponse).Topics; len(topics) == 1 && len(topics[0].Partitions) == 1 {
+		return topics[0].Partitions[0].Offset, outcome(topics[0].Partitions[0].ErrorCode)
+	}
+	return 0, errIncomplete
+}
+
+// read returns committed batches from an offset on; none if there is none within a moment.
+func (t *letterTopic) read(ctx context.Context, offset int64) ([]byte, error) {
+	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	req.ReplicaID, req.MinBytes, req.MaxWaitMillis = replica.ConsumerID, 1, 500
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes, p.CurrentLeaderEpoch = t.index, offset, letterBatchBytes, t.Partition(t.index).LeaderEpoch
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: t.Name, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	resp, err := t.ask(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if topics := resp.(*kmsg.FetchResponse).Topics; len(topics) == 1 && len(topics[0].Partitions) == 1 {
+		return topics[0].Partitions[0].RecordBatches, outcome(topics[0].Partitions[0].ErrorCode)
+	}
+	return nil, errIncomplete
+}

@@ -1,0 +1,191 @@
+package share
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/share/inflight"
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/metadata"
+	"github.com/dohle-io/dohle/protocol"
+	"github.com/dohle-io/dohle/protocol/compress"
+)
+
+// Options of a Manager.
+type Options struct {
+	Replicas *replica.Manager
+	State    sharestate.Persister
+	Cluster  Cluster // for dead letters
+	Clocks   clock.Clocks
+	Codecs   *compress.Codecs
+	Log      zerolog.Logger
+}
+
+// Cluster sends requests to brokers, also to this one, and to the active controller; *broker.Broker is one.
+type Cluster interface {
+	Ask(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
+	AskController(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
+}
+
+// Manager has the share partitions and share sessions of a broker. It is safe for concurrent use.
+type Manager struct {
+	Counts Counts
+
+	o     Options
+	ctx   context.Context // ends with Run
+	stop  context.CancelCauseFunc
+	tasks sync.WaitGroup
+
+	mu       sync.Mutex
+	groups   map[string]*group // those with a session or a partition
+	sessions int               // of all groups
+}
+
+// New returns a Manager without sessions. The broker runs Run, and calls Publish and Disconnected.
+func New(o Options) *Manager {
+	m := &Manager{o: o, groups: map[string]*group{}}
+	m.ctx, m.stop = context.WithCancelCause(context.Background())
+	return m
+}
+
+// key names a partition.
+type key struct {
+	topic protocol.UUID
+	index int32
+}
+
+// group is what this broker has of a share group. Manager.mu guards all but id and settings.
+type group struct {
+	id         string
+	settings   atomic.Pointer[settings]
+	sessions   map[string]*session // by member id
+	partitions map[key]*partition
+	lastConn   uint64 // the connection of the session that ended last; 0 = it is closed
+}
+
+// unused reports whether the group's partitions may be dropped.
+func (g *group) unused() bool { return len(g.sessions) == 0 && g.lastConn == 0 }
+
+// settings is the configuration of a group in one metadata image.
+type settings struct {
+	inflight.Rules
+	view     *replica.View
+	config   config.View
+	bound    replica.Bound // share.isolation.level
+	maxBytes int           // fetch.max.bytes
+}
+
+// settings returns the current configuration of a group.
+func (m *Manager) settings(g *group) *settings {
+	view := m.o.Replicas.View()
+	if s := g.settings.Load(); s != nil && s.view == view {
+		return s
+	}
+	c := config.GroupView(view.Config, view.Image.Configs.Group(g.id))
+	s := &settings{view: view, config: c, bound: replica.HighWatermark, maxBytes: int(config.FetchMaxBytes.Get(view.Config))}
+	s.Rules = inflight.Rules{
+		MaxLocks:      int64(config.SharePartitionMaxRecordLocks.Get(c)),
+		MaxDeliveries: int16(config.ShareDeliveryCountLimit.Get(c)),
+		LockMillis:    config.ShareRecordLockDurationMs.Get(c).Milliseconds(),
+		Renew:         config.ShareRenewAcknowledgeEnable.Get(c),
+		DeadLetters:   view.Image.Features.Of(metadata.FeatureShareVersion) >= 2 && config.ErrorsDeadletterqueueTopicName.Get(c) != "",
+	}
+	if config.ShareIsolationLevel.Get(c) == "read_committed" {
+		s.bound = replica.LastStable
+	}
+	g.settings.Store(s)
+	return s
+}
+
+func (m *Manager) now() int64 { return clock.Millis(m.o.Clocks.Broker.Now()) }
+
+func (m *Manager) enabled() bool {
+	return m.o.Replicas.View().Image.Features.Of(metadata.FeatureShareVersion) > 0
+}
+
+// Publish drops the share partitions that this broker does not lead any more, and everything if share groups were
+// turned off. The replica manager must have the new image already.
+func (m *Manager) Publish() {
+	enabled := m.enabled()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, g := range m.groups {
+		for _, p := range g.partitions {
+			if !enabled || !p.stillLedLocked() {
+				m.dropLocked(p, kerr.NotLeaderForPartition)
+			}
+		}
+		if !enabled {
+			for _, s := range g.sessions {
+				m.removeLocked(s)
+			}
+		}
+	}
+}
+
+// partitionLocked returns a share partition of a group that has a session, and begins to load it if it is new.
+func (m *Manager) partitionLocked(g *group, topic *replica.Topic, index int32) (*partition, error) {
+	k := key{topic.ID, index}
+	if p := g.partitions[k]; p != nil {
+		if p.stillLedLocked() {
+			return p, nil
+		}
+		m.dropLocked(p, kerr.NotLeaderForPartition)
+	}
+	log, err := topic.Partition(index)
+	if err != nil {
+		return nil, err
+	}
+	st := log.State()
+	switch {
+	case st.Role == replica.RoleUnavailable:
+		return nil, st.Err
+	case st.Role != replica.RoleLeader || m.ctx.Err() != nil:
+		return nil, kerr.NotLeaderForPartition
+	}
+	p := &partition{m: m, group: g, key: k, name: topic.Name, log: log, leaderEpoch: st.LeaderEpoch, seen: st, work: make(signal, 1), expiry: inflight.Never}
+	p.ctx, p.cancel = context.WithCancelCause(m.ctx)
+	g.partitions[k] = p
+	m.start(p.run)
+	return p, nil
+}
+
+// drop ends a share partition. Requests that still use it get why as their error.
+func (m *Manager) drop(p *partition, why error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.dropLocked(p, why)
+}
+
+func (m *Manager) dropLocked(p *partition, why error) {
+	p.cancel(why)
+	if p.group.partitions[p.key] == p {
+		delete(p.group.partitions, p.key)
+		m.forgetLocked(p.group)
+	}
+}
+
+// forgetLocked removes a group if nothing is left of it.
+func (m *Manager) forgetLocked(g *group) {
+	if len(g.sessions) == 0 && len(g.partitions) == 0 {
+		delete(m.groups, g.id)
+	}
+}
+
+// signal wakes one goroutine. It has one slot.
+type signal chan struct{}
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}

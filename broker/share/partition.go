@@ -1,0 +1,159 @@
+package share
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/rs/zerolog"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/share/inflight"
+)
+
+// partition is a share partition: the records of one partition that are in flight for one group, during one leadership.
+type partition struct {
+	key
+	m           *Manager
+	group       *group
+	name        string // of the topic
+	log         *replica.Partition
+	leaderEpoch int32           // at the time of loading; the share coordinator refuses it once a later leader has loaded
+	ctx         context.Context // ends when the partition is dropped; its cause is the error for requests
+	cancel      context.CancelCauseFunc
+	work        signal // for run
+
+	seen *replica.State // the log's role when it was looked at last; guarded by Manager.mu
+
+	mu         sync.Mutex
+	window     *inflight.Window // nil until it is loaded
+	stateEpoch int32
+	floating   bool          // the start offset is not stored, and another leader would choose a later one
+	saved      uint64        // the window's version that is stored
+	saving     chan struct{} // closed when the write in flight has ended; nil = there is none
+	expiry     int64         // no lock expires before this time, at which run looks
+	archiving  bool          // a goroutine writes dead letters
+	waiters    []*waiter     // the oldest first
+	batches    []inflight.LogBatch
+	positions  []int // of batches, and of their end
+}
+
+// stillLedLocked reports whether this broker has led the partition ever since it was loaded. If it has missed a leader
+// epoch, another broker may have led it in between.
+func (p *partition) stillLedLocked() bool {
+	before := p.seen
+	p.seen = p.log.State()
+	return p.seen.Role == replica.RoleLeader && p.seen.Term == before.Term && p.seen.LeaderEpoch <= before.LeaderEpoch+1
+}
+
+// warn begins a warning about the share partition.
+func (p *partition) warn(err error) *zerolog.Event {
+	return p.m.o.Log.Warn().Err(err).Str("group", p.group.id).Str("topic", p.name).Int32("partition", p.index)
+}
+
+// acknowledge applies acknowledgements of a member, and reports whether they must be stored.
+func (p *partition) acknowledge(member string, acks []inflight.Ack) (unsaved bool, err error) {
+	set := p.m.settings(p.group)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.window == nil { // the locks were those of an earlier leader
+		return false, kerr.InvalidRecordState
+	}
+	now := p.m.now()
+	if now >= p.expiry {
+		p.expireLocked(now, set)
+		p.work.send()
+	}
+	before := p.window.Version()
+	if err := p.window.Acknowledge(member, acks, now, &set.Rules); err != nil {
+		return false, err
+	}
+	p.expectExpiryLocked(now + set.LockMillis)
+	p.m.Counts.acknowledged(acks)
+	return p.window.Version() > before, nil
+}
+
+// expectExpiryLocked makes run look for expired locks by a time.
+func (p *partition) expectExpiryLocked(at int64) {
+	if at < p.expiry {
+		p.expiry = at
+		p.work.send()
+	}
+}
+
+func (p *partition) expireLocked(now int64, set *settings) {
+	p.m.Counts.Expired.Add(p.window.Unlock("", now, &set.Rules))
+	p.expiry = p.window.NextExpiry()
+}
+
+// unlock releases the records of a member, or of all if it is "", and returns their number. run stores that.
+func (p *partition) unlock(member string) (records int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.window != nil {
+		records = p.window.Unlock(member, inflight.Never, &p.m.settings(p.group).Rules)
+	}
+	if records > 0 {
+		p.work.send()
+	}
+	return records
+}
+
+// undo makes records available again that were acquired and not sent.
+func (p *partition) undo(member string, acquired []inflight.Range) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.window.Undo(member, acquired)
+	p.wakeLocked()
+}
+
+// waiter is a request that waits for records, in the queue of each of its partitions.
+type waiter struct {
+	wake  signal
+	eager bool // it takes any number of bytes, so those behind it need not look
+}
+
+// frontLocked returns the waiters whose turn it is.
+func (p *partition) frontLocked() []*waiter {
+	if i := slices.IndexFunc(p.waiters, func(w *waiter) bool { return w.eager }); i >= 0 && p.ctx.Err() == nil {
+		return p.waiters[:i+1]
+	}
+	return p.waiters
+}
+
+func (p *partition) wakeLocked() {
+	for _, w := range p.frontLocked() {
+		w.wake.send()
+	}
+}
+
+// enqueue adds a waiter to the queue.
+func (p *partition) enqueue(w *waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.waiters = append(p.waiters, w)
+}
+
+// dequeue removes a waiter. If it was its turn, the next one is woken, to take what is left or to watch the log.
+func (p *partition) dequeue(w *waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.Index(p.waiters, w)
+	inFront := i < len(p.frontLocked())
+	p.waiters = slices.Delete(p.waiters, i, i+1)
+	if inFront {
+		p.wakeLocked()
+	}
+}
+
+// hasTurn reports whether a waiter is to watch the log. Nobody does while the window is full.
+func (p *partition) hasTurn(w *waiter) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.window == nil || !slices.Contains(p.frontLocked(), w) {
+		return false
+	}
+	_, open := p.window.Next(&p.m.settings(p.group).Rules)
+	return open
+}

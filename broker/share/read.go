@@ -1,0 +1,105 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sort"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/share/inflight"
+	"github.com/dohle-io/dohle/protocol/record"
+	"github.com/dohle-io/dohle/storage"
+)
+
+// delivery is what a share partition has for a request.
+type delivery struct {
+	loaded   bool
+	open     bool // it is loaded and its window is not full
+	records  storage.Slice
+	acquired []inflight.Range
+	again    bool // records were skipped that are aborted or deleted; there may be others behind them
+	unsaved  bool // the start offset must be stored before the records are sent
+}
+
+// take finds the next records, at most maxBytes or with wholeFirst one batch, and locks them. Without a demand it only
+// finds them. The caller must release the records.
+func (p *partition) take(demand *inflight.Demand, maxBytes int, wholeFirst bool, set *settings) (d delivery, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if d.loaded = p.window != nil; !d.loaded || p.ctx.Err() != nil {
+		return d, context.Cause(p.ctx)
+	}
+	var next int64
+	if next, d.open = p.window.Next(&set.Rules); !d.open {
+		return d, nil
+	}
+	found, err := p.log.Read(&replica.Read{Offset: next, MaxBytes: maxBytes, WholeFirst: wholeFirst, Bound: set.bound,
+		NeedLeader: true, LeaderEpoch: -1, LastFetchedEpoch: -1, ReplicaID: replica.ConsumerID})
+	if errors.Is(err, kerr.OffsetOutOfRange) { // deleted, or not written yet
+		if start := p.log.Log().LogStartOffset(); next < start {
+			p.window.Skip(start, true)
+			d.again = true
+		}
+		return d, nil
+	}
+	if err != nil || found.Slice.Len() == 0 || demand == nil {
+		d.records = found.Slice
+		return d, err
+	}
+	if d.acquired, err = p.acquireLocked(found.Slice, next, demand, set); len(d.acquired) == 0 {
+		found.Slice.Release()
+		d.again = err == nil
+		return d, err
+	}
+	first := sort.Search(len(p.batches), func(i int) bool { return p.batches[i].Last >= d.acquired[0].First })
+	end := sort.Search(len(p.batches), func(i int) bool { return p.batches[i].First > d.acquired[len(d.acquired)-1].Last })
+	d.records = found.Slice.Part(p.positions[first], p.positions[max(end, first+1)], p.batches[first].First)
+	if d.unsaved = p.floating; d.unsaved {
+		p.window.Touch()
+	}
+	return d, nil
+}
+
+// acquireLocked locks records of a slice that was read from the offset next. If there are none, the window has moved on.
+func (p *partition) acquireLocked(s storage.Slice, next int64, demand *inflight.Demand, set *settings) ([]inflight.Range, error) {
+	if err := p.listBatchesLocked(s, next, p.window.Reach(demand, &set.Rules), set.bound == replica.LastStable); err != nil {
+		return nil, err
+	}
+	if first := p.batches[0].First; first > next { // compaction has removed the records before
+		p.window.Skip(first, false)
+		return nil, nil
+	}
+	demand.Now = p.m.now()
+	p.expectExpiryLocked(demand.Now + set.LockMillis)
+	return p.window.Acquire(demand, p.batches, &set.Rules), nil
+}
+
+// listBatchesLocked sets batches and positions to those of s, which was read from the offset next, up to the offset last.
+func (p *partition) listBatchesLocked(s storage.Slice, next, last int64, committed bool) (err error) {
+	var aborted []storage.AbortedTxn
+	if committed {
+		if aborted, err = p.log.Log().AbortedTransactions(next, last+1); err != nil {
+			return err
+		}
+	}
+	p.batches, p.positions = p.batches[:0], append(p.positions[:0], 0)
+	err = s.Headers(func(header record.Batch) bool {
+		b := inflight.LogBatch{First: header.BaseOffset(), Last: header.LastOffset()}
+		if header.Magic() < 2 { // the header of an old message does not tell its first offset
+			b.First = next
+		}
+		b.Aborted = header.IsTransactional() && !header.IsControl() && slices.ContainsFunc(aborted, func(a storage.AbortedTxn) bool {
+			return a.ProducerID == header.ProducerID() && a.FirstOffset <= b.Last && b.Last <= a.LastOffset
+		})
+		p.batches, p.positions = append(p.batches, b), append(p.positions, p.positions[len(p.batches)]+header.Size())
+		next = b.Last + 1
+		return next <= last
+	})
+	if err != nil {
+		return errors.Join(kerr.KafkaStorageError, err)
+	}
+	return nil
+}

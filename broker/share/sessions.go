@@ -1,0 +1,179 @@
+package share
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/broker/server"
+	"github.com/dohle-io/dohle/config"
+)
+
+// Epochs of requests that open and close a session.
+const (
+	openEpoch  = 0
+	closeEpoch = -1
+)
+
+// maxMissing is how many partitions that do not exist a session remembers. Further ones get their error once.
+const maxMissing = 256
+
+// session is the partitions that one member fetches from this broker. Manager.mu guards epoch, closed and entries.
+type session struct {
+	group  *group
+	member string
+	conn   uint64 // the session ends when this connection closes
+
+	epoch   int32 // of the next request
+	closed  bool
+	entries []entry // immutable
+}
+
+// entry is a partition of a session.
+type entry struct {
+	key
+	name   string // of the topic; "" = this broker has never known it
+	report bool   // the next response names it, even without records: it is new, or had an error
+}
+
+// open begins a session, which replaces the one that the member has. The member keeps its locks.
+func (m *Manager) open(id, member string, conn *server.ConnState) (*session, error) {
+	most := int(config.GroupShareMaxShareSessions.Get(m.o.Replicas.View().Config))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if old := m.sessionLocked(id, member); old != nil {
+		m.removeLocked(old)
+	}
+	if m.sessions >= most {
+		return nil, kerr.ShareSessionLimitReached
+	}
+	g := m.groups[id]
+	if g == nil {
+		g = &group{id: id, sessions: map[string]*session{}, partitions: map[key]*partition{}}
+		m.groups[id] = g
+	}
+	s := &session{group: g, member: member, epoch: nextEpoch(openEpoch)}
+	if conn != nil {
+		s.conn, conn.Shares = conn.ID, true
+	}
+	g.sessions[member] = s
+	m.sessions++
+	return s, nil
+}
+
+// resume returns the session of a request with an epoch other than openEpoch, and counts the request.
+func (m *Manager) resume(id, member string, epoch int32) (*session, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.sessionLocked(id, member)
+	switch {
+	case s == nil:
+		return nil, kerr.ShareSessionNotFound
+	case epoch == closeEpoch:
+	case epoch == s.epoch:
+		s.epoch = nextEpoch(epoch)
+	default:
+		return nil, kerr.InvalidShareSessionEpoch
+	}
+	return s, nil
+}
+
+func nextEpoch(epoch int32) int32 { return epoch%math.MaxInt32 + 1 }
+
+func (m *Manager) sessionLocked(id, member string) *session {
+	if g := m.groups[id]; g != nil {
+		return g.sessions[member]
+	}
+	return nil
+}
+
+// updated returns entries with the partitions that a request adds, and without those that it forgets.
+func updated(entries []entry, req *kmsg.ShareFetchRequest) []entry {
+	wanted := make(map[key]bool, len(entries))
+	for _, e := range entries {
+		wanted[e.key] = true
+	}
+	entries = slices.Clone(entries)
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			if k := (key{t.TopicID, p.Partition}); !wanted[k] {
+				wanted[k] = true
+				entries = append(entries, entry{key: k, report: req.ShareSessionEpoch != openEpoch})
+			}
+		}
+	}
+	if req.ShareSessionEpoch == openEpoch {
+		return entries
+	}
+	for _, t := range req.ForgottenTopicsData {
+		for _, index := range t.Partitions {
+			delete(wanted, key{t.TopicID, index})
+		}
+	}
+	return slices.DeleteFunc(entries, func(e entry) bool { return !wanted[e.key] })
+}
+
+func (m *Manager) removeLocked(s *session) {
+	s.closed, s.group.lastConn = true, s.conn
+	delete(s.group.sessions, s.member)
+	m.sessions--
+	m.forgetLocked(s.group)
+}
+
+// end closes a session and releases the records that its member has locked in its partitions, which it returns.
+func (m *Manager) end(s *session) (changed []*partition) {
+	m.mu.Lock()
+	if !s.closed {
+		for _, e := range s.entries {
+			if p := s.group.partitions[e.key]; p != nil {
+				changed = append(changed, p)
+			}
+		}
+	}
+	m.mu.Unlock()
+	for _, p := range changed { // while the session exists, so that the partition is not dropped before
+		p.unlock(s.member)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !s.closed {
+		m.removeLocked(s)
+	}
+	return changed
+}
+
+// close ends a session at the wish of its member, and waits until its records are available to others.
+func (m *Manager) close(ctx context.Context, s *session) { m.save(ctx, m.end(s)...) }
+
+// Disconnected ends the sessions that were opened over a connection.
+func (m *Manager) Disconnected(conn uint64) {
+	var ended []*session
+	m.mu.Lock()
+	for _, g := range m.groups {
+		for _, s := range g.sessions {
+			if s.conn == conn {
+				ended = append(ended, s)
+			}
+		}
+	}
+	m.mu.Unlock()
+	for _, s := range ended {
+		m.Counts.Evictions.Add(1)
+		m.end(s)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, g := range m.groups {
+		if g.lastConn != conn {
+			continue
+		}
+		if g.lastConn = 0; g.unused() {
+			for _, p := range g.partitions {
+				p.work.send()
+			}
+		}
+	}
+}

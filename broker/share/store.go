@@ -1,0 +1,117 @@
+package share
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/broker/replica"
+	"github.com/dohle-io/dohle/broker/share/inflight"
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// load reads the stored state, which fences earlier leaders.
+func (p *partition) load() error {
+	list := []sharestate.Partition{{Topic: p.topic, Index: p.index, LeaderEpoch: p.leaderEpoch}}
+	p.m.o.State.Read(p.ctx, p.group.id, list)
+	stored, set := list[0], p.m.settings(p.group)
+	if stored.Err != nil {
+		return clientError(stored.Err)
+	}
+	floating := false
+	if stored.StartOffset < 0 {
+		at := config.ResetTimestamp(config.ShareAutoOffsetReset.Get(set.config), p.m.now())
+		found, err := p.log.OffsetFor(replica.Lookup{Timestamp: at, LeaderEpoch: -1, NeedLeader: true, Client: true, Bound: replica.HighWatermark})
+		if err != nil {
+			return err
+		}
+		if found == replica.NotFound {
+			return kerr.OffsetNotAvailable
+		}
+		stored.StartOffset, floating = found.Offset, at != replica.TimestampEarliest
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.window, p.stateEpoch, p.floating = inflight.Load(stored.StartOffset, stored.Batches, &set.Rules), stored.StateEpoch, floating
+	p.archiveLocked(true)
+	p.wakeLocked()
+	return nil
+}
+
+// save returns when all changes so far to partitions of one group are stored, with an error for each where that failed.
+func (m *Manager) save(ctx context.Context, partitions ...*partition) []error {
+	errs, wanted := make([]error, len(partitions)), make([]uint64, len(partitions))
+	for first := true; ; first = false {
+		var writes []sharestate.Partition
+		var writers []int
+		var other <-chan struct{}
+		for i, p := range partitions {
+			p.mu.Lock()
+			if first && p.window != nil {
+				wanted[i] = p.window.Version()
+			}
+			switch {
+			case errs[i] != nil || p.saved >= wanted[i]:
+			case p.ctx.Err() != nil:
+				errs[i] = context.Cause(p.ctx)
+			case p.saving != nil:
+				other = p.saving
+			default:
+				p.saving, wanted[i] = make(chan struct{}), p.window.Version()
+				writes = append(writes, sharestate.Partition{Topic: p.topic, Index: p.index, StateEpoch: p.stateEpoch, LeaderEpoch: p.leaderEpoch})
+				writers = append(writers, i)
+				p.window.Unsaved(&writes[len(writes)-1])
+			}
+			p.mu.Unlock()
+		}
+		if len(writes) > 0 {
+			m.o.State.Write(ctx, partitions[0].group.id, writes)
+		}
+		for n, i := range writers {
+			errs[i] = partitions[i].written(wanted[i], writes[n].Err)
+		}
+		if other == nil {
+			return errs
+		}
+		<-other
+	}
+}
+
+// written takes the outcome of the write of a version, and returns the error for clients.
+func (p *partition) written(version uint64, err error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.saving)
+	p.saving = nil
+	if err == nil {
+		p.saved, p.floating = version, false
+		p.window.Saved(version)
+		p.archiveLocked(false)
+		p.wakeLocked()
+		return nil
+	}
+	if err = clientError(err); errors.Is(err, kerr.CoordinatorNotAvailable) {
+		p.work.send()
+	} else { // another leader has taken over, or the state was reset or deleted: only what is stored counts
+		p.m.drop(p, err)
+	}
+	return err
+}
+
+// clientError returns the error that a member gets for one of the share coordinator.
+func clientError(err error) error {
+	code := kerr.TypedErrorForCode(protocol.CodeOf(err))
+	switch code {
+	case kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.RequestTimedOut, kerr.NetworkException:
+		code = kerr.CoordinatorNotAvailable
+	case kerr.FencedLeaderEpoch, kerr.FencedStateEpoch:
+		code = kerr.NotLeaderForPartition
+	case kerr.GroupIDNotFound, kerr.UnknownTopicOrPartition:
+	default:
+		code = kerr.UnknownServerError
+	}
+	return protocol.Errorf(code, "%s", *protocol.MessageOf(err))
+}
