@@ -466,3 +466,27 @@ func TestAFailedLoginIsLoggedOnce(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestRequestsToAShareCoordinatorDoNotWaitForEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := memnet.New()
+		s, c := serve(t, n, map[int16][2]int16{85: {0, 1}}), client(t, n, nil)
+		s.answer = func(_ protocol.RequestHeader, req kmsg.Request) kmsg.Response {
+			time.Sleep(time.Second)
+			return req.ResponseKind()
+		}
+		for _, want := range []struct{ requests, connections, seconds int }{{1, 1, 1}, {1, 1, 1}, {5, 5, 1}, {2 * shareStateLanes, shareStateLanes, 2}} {
+			began := time.Now()
+			var all sync.WaitGroup
+			for range want.requests {
+				all.Go(func() {
+					_, err := c.Send(t.Context(), s.addr, kmsg.NewPtrWriteShareGroupStateRequest())
+					assert.NoError(t, err)
+				})
+			}
+			all.Wait()
+			require.EqualValues(t, want.seconds, time.Since(began)/time.Second)
+			require.EqualValues(t, want.connections, s.accept.Load())
+		}
+	})
+}
