@@ -93,7 +93,7 @@ func (b *Broker) openCoordinators(life int64, codecs *compress.Codecs) {
 	b.producerIDs = api.NewIDBlocks(b.cfg.NodeID(), b.o.FirstProducerID, b.brokerEpoch, b.channel.Send)
 	b.groups = group.New(group.Options{
 		Environment: group.Environment{NodeID: b.cfg.NodeID(), Config: b.cfg, UUID: api.NewSharedRand(b.o.rngFrom(life, rngGroups)).UUID, Log: b.logs.Of(loggers.Group, quiet)},
-		Clocks:      b.o.Clocks, Codecs: codecs, Changed: b.o.Changed,
+		Clocks:      b.o.Clocks, Codecs: codecs, Changed: b.o.Changed, Persister: b.shareState, Ask: b.Ask,
 	})
 	b.transactions = transaction.New(transaction.Options{
 		Environment: transaction.Environment{NodeID: b.cfg.NodeID(), Config: b.cfg, ProducerIDs: b.producerIDs, Log: b.logs.Of(loggers.Transaction, quiet)},

@@ -253,6 +253,7 @@ func (b *Broker) handle(life int64) error {
 		return nil
 	}
 	b.handlers.Groups, b.handlers.Transactions, b.handlers.Verifier = b.groups, b.transactions, b
+	b.handlers.ShareGroups = b.groups.Shares()
 	b.handlers.ShareCoordinator = b.shareState.Local
 	list, err := b.cfg.AdvertisedListeners()
 	if err == nil {

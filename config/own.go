@@ -44,7 +44,7 @@ var ownEffects = map[string]string{
 	"dohle.discovery.listener":                    "Address for gossip with the other nodes, TCP and UDP. Nothing is bound without seeds.",
 	"dohle.discovery.seeds":                       "Gossip addresses (host:port) of some nodes of the cluster. A node with seeds finds the controllers without controller.quorum.bootstrap.servers, also after their addresses have changed.",
 	"dohle.disk.reserve.bytes":                    "Free space in each log directory that records of clients cannot take, at most a fiftieth of the file system. Produce answers KAFKA_STORAGE_ERROR then, until there is space; everything else goes on. 0: nothing is reserved.",
-	"dohle.group.consumer.unsettled.heartbeat.ms": "Shortest heartbeat interval of consumer group members while the group is not settled; 0 leaves it at the usual interval.",
+	"dohle.group.consumer.unsettled.heartbeat.ms": "Shortest heartbeat interval in consumer, share and streams groups while the group is not settled; 0 leaves it at the usual interval.",
 	"dohle.metrics.address":                       "Address, host:port, for Prometheus (/metrics) and for probes (/healthy, /ready): docs/metrics.md. Nothing is bound without it.",
 	"dohle.metrics.profiling":                     "Go's profiler at /debug/pprof/ of that address.",
 }

@@ -41,7 +41,7 @@ var reasons = map[membership.WaitFor]string{
 	membership.WaitRebalance:  "for %s to join again",
 	membership.WaitSyncs:      "for its members to ask for their partitions",
 	membership.WaitMemberID:   "for a client to join with the member id %s, which it was given",
-	membership.WaitAssignment: "before it assigns the partitions anew (group.consumer.assignment.interval.ms)",
+	membership.WaitAssignment: "before it assigns the partitions anew (group.consumer.assignment.interval.ms, or the like for its kind)",
 	membership.WaitRegexes:    "for the topics that match its regular expressions",
 	membership.WaitRevoke:     "for member %s to give partitions up",
 	membership.WaitRelease:    "for other members to give up partitions that member %s is to get",
@@ -50,6 +50,8 @@ var reasons = map[membership.WaitFor]string{
 	membership.WaitResync:     "for member %s to ask for its partitions",
 	membership.WaitJoin:       "before it answers the JoinGroup of member %s",
 	membership.WaitSync:       "for the leader's assignment before it answers the SyncGroup of member %s",
+
+	membership.WaitInitialization: "for its new partitions to be initialized and assigned",
 }
 
 func (c *Control) groupWaits() (list []Wait) {

@@ -54,6 +54,7 @@ func pictured(t testing.TB, props map[string]string, more ...metadata.Record) *D
 	}
 	h := &Handlers{NodeID: 1, ClusterID: "the-cluster", Config: file, Images: NewImages(), Loggers: loggers.New(zerolog.Nop().Level(zerolog.InfoLevel)), Quorum: stubQuorum{}, Groups: leaderless(file), Transactions: noneCoordinated(file),
 		Rand: NewSharedRand(rand.New(rand.NewPCG(1, 2))), Telemetry: telemetry.NewReceiver(clock.Machine, compress.NewCodecs(), 1<<20),
+		ShareGroups:       leaderless(file).Shares(),
 		ShareCoordinator:  sharestate.New(sharestate.Options{Config: file, Clocks: clock.System()}),
 		CheckCertificates: func(config.View, []string) error { return nil }}
 	h.Images.Publish(imageOf(t, append(records, more...)...))

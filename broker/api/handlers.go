@@ -17,6 +17,7 @@ import (
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/controller"
 	"github.com/dohle-io/dohle/controller/quorum"
+	groupshare "github.com/dohle-io/dohle/coordinator/group/share"
 	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/coordinator/transaction"
 	"github.com/dohle-io/dohle/internal/clock"
@@ -56,6 +57,7 @@ type Handlers struct {
 	Transactions *transaction.Coordinator
 	Verifier     produce.Transactions // asks the coordinator of any transaction
 
+	ShareGroups      *groupshare.Service // the group coordinator's part of share groups
 	ShareCoordinator *sharestate.Coordinator
 
 	Telemetry          *telemetry.Receiver // what clients push

@@ -86,6 +86,8 @@ var Table = []API{
 	assignReplicasToDirs,        // 73
 	listConfigResources,         // 74
 	describeTopicPartitions,     // 75
+	shareGroupHeartbeat,         // 76
+	shareGroupDescribe,          // 77
 	shareFetch,                  // 78
 	shareAcknowledge,            // 79
 	addRaftVoter,                // 80
@@ -96,6 +98,9 @@ var Table = []API{
 	writeShareGroupState,        // 85
 	deleteShareGroupState,       // 86
 	readShareGroupStateSummary,  // 87
+	describeShareGroupOffsets,   // 90
+	alterShareGroupOffsets,      // 91
+	deleteShareGroupOffsets,     // 92
 	unregisterController,        // 94
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/share"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
@@ -25,6 +27,10 @@ type Options struct {
 	Clocks clock.Clocks
 	Codecs *compress.Codecs
 
+	// For share groups; see share.Options.
+	Persister sharestate.Persister
+	Ask       func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
+
 	Changed func() // see coordinator.Options
 }
 
@@ -33,6 +39,7 @@ type Options struct {
 type Coordinator struct {
 	env        Environment
 	shards     *coordinator.Shards[*State]
+	shares     *share.Service
 	partitions atomic.Int32  // partitions of __consumer_offsets
 	topic      protocol.UUID // id of __consumer_offsets when partitions was set; used only by Publish
 	image      atomic.Pointer[metadata.Image]
@@ -63,11 +70,9 @@ func New(o Options) *Coordinator {
 		LoadBuffer:    int(config.OffsetsLoadBufferSize.Get(o.Config)),
 		CommitTimeout: config.OffsetsCommitTimeoutMs.Get(o.Config),
 	})
+	c.shares = share.NewService(share.Options{Decide: c.decide, Image: c.image.Load, Persister: o.Persister, Ask: o.Ask})
 	return c
 }
-
-// Run does the background work until ctx ends.
-func (c *Coordinator) Run(ctx context.Context) error { return c.shards.Run(ctx) }
 
 // Step does what is due now, for simulations; see coordinator.Shards.
 func (c *Coordinator) Step(ctx context.Context) { c.shards.Step(ctx) }

@@ -15,6 +15,10 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, _ Caller, req *kmsg.Dele
 	ids := unique(req.Groups)
 	resp := req.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(ids))
+	failed := make([]error, len(ids))
+	for i, id := range ids {
+		failed[i] = c.deleteShareState(ctx, id)
+	}
 	for partition, indexes := range c.byPartition(ids) {
 		refuse := func(e *kerr.Error) kmsg.Response {
 			part := &kmsg.DeleteGroupsResponse{}
@@ -28,6 +32,9 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, _ Caller, req *kmsg.Dele
 			part := &kmsg.DeleteGroupsResponse{}
 			for _, i := range indexes {
 				records, err := s.deletion(ids[i])
+				if failed[i] != nil {
+					records, err = nil, failed[i]
+				}
 				r.Records = append(r.Records, records...)
 				part.Groups = append(part.Groups, kmsg.DeleteGroupsResponseGroup{Group: ids[i], ErrorCode: protocol.CodeOf(err)})
 			}

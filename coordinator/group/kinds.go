@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/group/share"
 )
 
 // Types of package membership that the methods of Coordinator take and return.
@@ -33,6 +34,10 @@ var kinds = []kindRow{
 	{
 		kind: membership.KindConsumer, records: []int16{3, 4, 5, 6, 7, 8, 16}, session: membership.TimerSession, yields: true,
 		new: func(s *State, id string) Group { return s.consumers().New(id, s.topicIndex) },
+	},
+	{
+		kind: membership.KindShare, records: []int16{10, 11, 12, 13, 14, 15}, session: membership.TimerSession,
+		new: func(s *State, id string) Group { return share.New(s.Partition, id, s.topicIndex) },
 	},
 }
 

@@ -92,6 +92,9 @@ func (s *State) expiredOffsets(g Group, now, retention int64) (records []coordin
 	return records, all
 }
 
+// topicKeeper is a Group that stores more about topics than offsets. TopicsDeleted returns the records that forget those that are gone.
+type topicKeeper interface{ TopicsDeleted() []coordinator.Record }
+
 // imageForOffsets deletes the offsets of deleted topics. It visits each group only once, because there may be many
 // topics and groups.
 func (s *State) imageForOffsets(delta *metadata.Delta, _ time.Time) coordinator.Result {
@@ -106,12 +109,16 @@ func (s *State) imageForOffsets(delta *metadata.Delta, _ time.Time) coordinator.
 		return r
 	}
 	readers := map[string][]string{} // topics of which a group has offsets
-	for id := range s.groups {
-		if topics := s.offsets.topicsAmong(id, deleted); len(topics) > 0 {
+	for id, g := range s.groups {
+		_, keeps := g.(topicKeeper)
+		if topics := s.offsets.topicsAmong(id, deleted); len(topics) > 0 || keeps {
 			readers[id] = topics
 		}
 	}
 	for _, id := range membership.SortedKeys(readers) {
+		if keeper, ok := s.groups[id].(topicKeeper); ok {
+			r.Records = append(r.Records, keeper.TopicsDeleted()...)
+		}
 		for _, topic := range readers[id] {
 			r.Records = append(r.Records, s.deletedTopic(id, topic, deleted[topic])...)
 		}

@@ -76,10 +76,10 @@ func (g *Core[K, D]) TimeOut(t coordinator.Timer, now time.Time, why string) coo
 	return r
 }
 
-// heartbeatSpacing limits the heartbeats of an unsettled group to one per 4 ms on average, 250 a second. A group counts as
+// HeartbeatSpacing limits the heartbeats of an unsettled group to one per 4 ms on average, 250 a second. A group counts as
 // unsettled until quietAfter has passed since its last new target assignment.
 const (
-	heartbeatSpacing = 4 * time.Millisecond
+	HeartbeatSpacing = 4 * time.Millisecond
 	quietAfter       = 10 * time.Second
 )
 
@@ -98,7 +98,7 @@ func (g *Core[K, D]) HeartbeatInterval(d *Decision, m *Member[K, D], epoch, targ
 	if shortest <= 0 || shortest >= usual || !lately && g.settledWith(m, epoch, targetEpoch) {
 		return int32(usual.Milliseconds())
 	}
-	soon := max(time.Duration(members)*heartbeatSpacing, shortest)
+	soon := max(time.Duration(members)*HeartbeatSpacing, shortest)
 	if epoch > targetEpoch {
 		soon = max(soon, g.AssignmentDue().Sub(d.Now))
 	}

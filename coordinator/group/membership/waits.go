@@ -30,6 +30,8 @@ const (
 	WaitReconcile  WaitFor = "reconcile"  // for a heartbeat of a member that is not in the newest epoch yet
 	WaitRejoin     WaitFor = "rejoin"     // for a classic member that was told to rejoin
 	WaitResync     WaitFor = "resync"     // for the SyncGroup of a classic member that has joined
+
+	WaitInitialization WaitFor = "initialization" // until the new partitions of a share group have state and are assigned
 )
 
 // Waits lists what the group waits for, then what its members do.

@@ -1,0 +1,133 @@
+package share
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/dohle-io/dohle/coordinator/group/assign"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+type unit = membership.Unit[protocol.UUID]
+
+// assign is the assignor that Kafka calls "simple". If all members subscribe to the same topics, it spreads all their
+// partitions together; otherwise those of each topic over its subscribers.
+func (g *Group) assign(members []*member, previous []assign.Assignment) ([]assign.Assignment, error) {
+	seats := make([]*seat, len(members))
+	for i := range seats {
+		seats[i] = &seat{previous: previous[i]}
+	}
+	if slices.ContainsFunc(members, func(m *member) bool { return !slices.Equal(m.Topics, members[0].Topics) }) {
+		subscribers := map[protocol.UUID][]*seat{}
+		for i, m := range members {
+			for _, topic := range g.Partition.TopicIDs(m.Topics) {
+				subscribers[topic] = append(subscribers[topic], seats[i])
+			}
+		}
+		for _, topic := range slices.SortedFunc(maps.Keys(subscribers), protocol.UUID.Compare) {
+			spread(g.assignable(topic), subscribers[topic])
+		}
+	} else {
+		spread(g.assignable(g.Partition.TopicIDs(members[0].Topics)...), seats)
+	}
+	targets := make([]assign.Assignment, len(seats))
+	for i, s := range seats {
+		targets[i] = s.target
+	}
+	return targets, nil
+}
+
+// assignable returns the initialized partitions of topics.
+func (g *Group) assignable(topics ...protocol.UUID) (units []unit) {
+	for _, topic := range topics {
+		for _, index := range g.ledger[topic].initialized {
+			units = append(units, unit{Topic: topic, Partition: index})
+		}
+	}
+	return units
+}
+
+// seat is a member while its target assignment is computed.
+type seat struct{ previous, target assign.Assignment }
+
+// had returns the places in a sorted list of those partitions that are in the previous assignment.
+func (s *seat) had(units []unit) (places []int) {
+	first, _ := slices.BinarySearchFunc(s.previous, units[0].Topic, func(t assign.TopicPartitions, id protocol.UUID) int { return t.Topic.Compare(id) })
+	for _, t := range s.previous[first:] {
+		if t.Topic.Compare(units[len(units)-1].Topic) > 0 {
+			break
+		}
+		for _, index := range t.Partitions {
+			place, ok := slices.BinarySearchFunc(units, index, func(u unit, index int32) int {
+				return cmp.Or(u.Topic.Compare(t.Topic), cmp.Compare(u.Partition, index))
+			})
+			if ok {
+				places = append(places, place)
+			}
+		}
+	}
+	return places
+}
+
+// add appends a partition to the target, which must be after all others in the order.
+func (s *seat) add(u unit) {
+	if n := len(s.target); n == 0 || s.target[n-1].Topic != u.Topic {
+		s.target = append(s.target, assign.TopicPartitions{Topic: u.Topic})
+	}
+	t := &s.target[len(s.target)-1]
+	t.Partitions = append(t.Partitions, u.Partition)
+}
+
+// spread adds sorted partitions to the targets of members. Every partition gets the same number of readers: the smallest with
+// which no member is idle. The numbers of partitions of any two members differ by at most one. Within these rules members keep
+// what they had.
+func spread(units []unit, seats []*seat) {
+	if len(units) == 0 {
+		return
+	}
+	readers := (len(seats) + len(units) - 1) / len(units)
+	least, extras := readers*len(units)/len(seats), readers*len(units)%len(seats) // so many members get one more than the least
+	wanted := slices.Repeat([]int{readers}, len(units))                           // readers that each partition still lacks
+	has := make([][]int, len(seats))                                              // places in units
+	give := func(seat, place int) {
+		has[seat] = append(has[seat], place)
+		wanted[place]--
+	}
+
+	for i, s := range seats {
+		for _, place := range s.had(units) {
+			if n := len(has[i]); wanted[place] > 0 && (n < least || n == least && extras > 0) {
+				give(i, place)
+			}
+		}
+		if len(has[i]) > least {
+			extras--
+		}
+	}
+	// Members with too few come first. None of them can get a partition twice: with several readers, least is 1.
+	place := 0
+	for i := range seats {
+		for len(has[i]) < least {
+			for wanted[place] == 0 {
+				place++
+			}
+			give(i, place)
+		}
+	}
+	for ; place < len(units); place++ {
+		for i := 0; i < len(seats) && wanted[place] > 0; i++ {
+			if len(has[i]) == least && !slices.Contains(has[i], place) {
+				give(i, place)
+			}
+		}
+	}
+
+	for i, s := range seats {
+		slices.Sort(has[i])
+		for _, place := range has[i] {
+			s.add(units[place])
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package share
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// Group is a share group.
+type Group struct {
+	membership.Core[protocol.UUID, details]
+	ledger ledger // rebuilt from records
+
+	// Soft.
+	settled bool      // every subscribed partition was initialized and assigned at the last look
+	askedAt time.Time // when the last initialization was requested
+	retryAt time.Time // from when the same partitions may be requested again
+}
+
+type member = membership.Member[protocol.UUID, details]
+
+// details is empty: members of share groups have nothing that others lack.
+type details struct{}
+
+func (details) Equal(details) bool { return true }
+
+var spec = membership.Spec[details]{
+	Kind: membership.KindShare, Units: "partitions", MaxSize: config.GroupShareMaxSize,
+	SessionTimeout: config.ShareSessionTimeoutMs, HeartbeatInterval: config.ShareHeartbeatIntervalMs,
+	AssignmentInterval: config.ShareAssignmentIntervalMs,
+}
+
+// New returns a group without records; see membership.NewCore.
+func New(p *membership.Partition, id string, index membership.TopicIndex) *Group {
+	g := &Group{}
+	g.Core = membership.NewCore(p, id, index, &spec, g)
+	return g
+}
+
+func find(p *membership.Partition, id string) (*Group, error) {
+	return membership.Find[*Group](p, spec.Kind, id)
+}
+
+func findOrNew(p *membership.Partition, id string) (*Group, error) {
+	if p.Group(id) == nil {
+		return New(p, id, nil), nil
+	}
+	return find(p, id)
+}
+
+// StateName is Stable whenever there are members.
+func (g *Group) StateName() string {
+	if g.Empty() {
+		return membership.StateEmpty
+	}
+	return membership.StateStable
+}
+
+func (g *Group) Claims() []membership.Claim { return membership.Claims(&g.Core) }
+func (*Group) Exclusive(protocol.UUID) bool { return false }
+
+// Vanishes is false: a share group stays until it is deleted.
+func (*Group) Vanishes() bool { return false }
+
+// For requests about committed offsets, a share group does not exist.
+
+func (*Group) CheckCommit(membership.OffsetSender) error { return kerr.GroupIDNotFound }
+func (*Group) CheckFetch(*string, int32) error           { return kerr.GroupIDNotFound }
+func (*Group) CheckOffsetDelete() error                  { return kerr.GroupIDNotFound }
+
+// CheckDelete allows deleting an empty group whose state Service.DeleteState has deleted. If it has got new state since,
+// the client must ask again.
+func (g *Group) CheckDelete() error {
+	if g.Empty() && len(g.ledger) > 0 {
+		return kerr.CoordinatorNotAvailable
+	}
+	return g.Core.CheckDelete()
+}
+
+// Fence removes members and raises the group epoch.
+func (g *Group) Fence(d *membership.Decision, members ...*member) error {
+	g.Dismiss(d, members, g.epochRecord(g.Epoch+1, g.Partition.MetadataHash(g.TopicsWith(nil, members...))))
+	return nil
+}
+
+// Waits adds partitions that members cannot have yet to what the core waits for.
+func (g *Group) Waits() []membership.Wait {
+	list := g.Core.Waits()
+	if len(g.uninitialized(g.Topics)) > 0 || g.unassigned() {
+		list = slices.Insert(list, 0, membership.Wait{Group: g.ID(), For: membership.WaitInitialization})
+	}
+	return list
+}

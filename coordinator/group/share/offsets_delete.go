@@ -1,0 +1,86 @@
+package share
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// DeleteOffsets answers a DeleteShareGroupOffsets: an empty group forgets what it has consumed of topics.
+func (s *Service) DeleteOffsets(ctx context.Context, _ membership.Caller, req *kmsg.DeleteShareGroupOffsetsRequest) *kmsg.DeleteShareGroupOffsetsResponse {
+	answer := func(name string, id protocol.UUID, err error) kmsg.DeleteShareGroupOffsetsResponseTopic {
+		return kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: name, TopicID: id, ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err)}
+	}
+	var refused []kmsg.DeleteShareGroupOffsetsResponseTopic
+	chosen := ledger{}
+	partitions, err := s.deleteTopics(ctx, req.GroupID, func(g *Group) ledger {
+		if g.ledger == nil {
+			return nil // Kafka names no topic for a group that has never had state
+		}
+		for _, asked := range req.Topics {
+			switch t := g.Partition.Image.Topics.ByName(asked.Topic); {
+			case t == nil:
+				refused = append(refused, answer(asked.Topic, protocol.UUID{}, kerr.UnknownTopicOrPartition))
+			case len(g.ledger[t.ID].initialized) == 0 && !g.ledger[t.ID].deleting:
+				refused = append(refused, answer(asked.Topic, protocol.UUID{}, protocol.Errorf(kerr.UnknownTopicOrPartition, "There is no offset information to delete.")))
+			default:
+				chosen[t.ID] = g.ledger[t.ID]
+			}
+		}
+		return chosen
+	})
+	resp := req.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse)
+	if resp.ErrorCode, resp.ErrorMessage = explained(err); err != nil {
+		return resp
+	}
+	for id, list := range sharestate.ByTopic(partitions) {
+		resp.Topics = append(resp.Topics, answer(chosen[id].name, id, kerr.ErrorForCode(protocol.CodeOf(firstError(list)))))
+	}
+	resp.Topics = append(resp.Topics, refused...)
+	return resp
+}
+
+// DeleteState deletes all state of an empty group, which must come before the deletion of the group.
+func (s *Service) DeleteState(ctx context.Context, id string) error {
+	partitions, err := s.deleteTopics(ctx, id, func(g *Group) ledger { return g.ledger })
+	return cmp.Or(err, firstError(partitions))
+}
+
+// deleteTopics deletes the state of the topics that choose takes from the ledger of an empty group. It returns their partitions,
+// each with its outcome.
+func (s *Service) deleteTopics(ctx context.Context, id string, choose func(*Group) ledger) (partitions []sharestate.Partition, err error) {
+	err = s.exclusively(ctx, id, func() error {
+		err := s.withGroup(ctx, id, func(g *Group, d *membership.Decision) error {
+			if !g.Empty() {
+				return kerr.NonEmptyGroup
+			}
+			for _, topic := range choose(g).topics() {
+				if t := g.Partition.Image.Topics.ByID(topic); t != nil {
+					partitions = appendPartitions(partitions, topic, indexesOf(t))
+				}
+			}
+			if len(g.ledger) > 0 {
+				d.Write(g.update(partitions, beginDeletion))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		s.Persister.Delete(ctx, id, partitions)
+		return s.finish(ctx, id, wholeTopics(partitions), endDeletion)
+	})
+	return partitions, err
+}
+
+// explained returns the code of an error with its own message, or else Kafka's sentence for that code.
+func explained(err error) (int16, *string) {
+	code, message := membership.Refused(err)
+	return code, cmp.Or(message, protocol.MessageOf(err))
+}

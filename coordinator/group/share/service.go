@@ -1,0 +1,159 @@
+package share
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
+	"github.com/dohle-io/dohle/metadata"
+)
+
+// Options of a Service.
+type Options struct {
+	// Decide lets decide look at the partition of a group and change it, and waits until what it saw and wrote is committed. If
+	// decide returns an error, nothing changes.
+	Decide func(ctx context.Context, group string, decide func(*membership.Partition, *membership.Decision) error) error
+
+	Image     func() *metadata.Image
+	Persister sharestate.Persister
+	Ask       func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) // also this broker
+}
+
+// Service answers the requests about share groups. Its methods are safe for concurrent use.
+type Service struct {
+	Options
+	wake chan struct{} // one slot: requested is not empty
+
+	mu        sync.Mutex
+	requested map[string]bool          // groups with partitions to initialize
+	busy      map[string]chan struct{} // groups whose state is being changed; closed afterwards
+}
+
+// NewService returns a Service. Partitions are initialized while Run runs.
+func NewService(o Options) *Service {
+	return &Service{Options: o, wake: make(chan struct{}, 1), requested: map[string]bool{}, busy: map[string]chan struct{}{}}
+}
+
+// withGroup is Decide for a share group that must exist.
+func (s *Service) withGroup(ctx context.Context, id string, decide func(*Group, *membership.Decision) error) error {
+	if id == "" {
+		return kerr.InvalidGroupID
+	}
+	return s.Decide(ctx, id, func(p *membership.Partition, d *membership.Decision) error {
+		g, err := find(p, id)
+		if err != nil {
+			return err
+		}
+		return decide(g, d)
+	})
+}
+
+// exclusively calls change when no other change of a group's state is under way.
+func (s *Service) exclusively(ctx context.Context, id string, change func() error) error {
+	s.mu.Lock()
+	for other := s.busy[id]; other != nil; other = s.busy[id] {
+		s.mu.Unlock()
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return kerr.NotCoordinator
+		}
+		s.mu.Lock()
+	}
+	s.busy[id] = make(chan struct{})
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		close(s.busy[id])
+		delete(s.busy, id)
+	}()
+	return change()
+}
+
+// finish writes to the ledger what the share coordinator has done with partitions.
+func (s *Service) finish(ctx context.Context, id string, partitions []sharestate.Partition, change func(*entry, []int32)) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	return s.withGroup(ctx, id, func(g *Group, d *membership.Decision) error {
+		d.Write(g.update(partitions, change))
+		return nil
+	})
+}
+
+// request has Run initialize the partitions that a group's ledger lists for that. It does not block.
+func (s *Service) request(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.requested[id] = true
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+const (
+	// unknown stands for a start offset that share.auto.offset.reset will decide, and for a count or lag that is not known.
+	unknown = -1
+
+	// initializeAgain is the time after a failed initialization from which a heartbeat requests the next one.
+	initializeAgain = time.Second
+)
+
+// initialize creates the state of a group's new partitions. Those that were added to a topic that the group reads already
+// start at offset 0, so that none of their records is skipped.
+func (s *Service) initialize(ctx context.Context, id string) {
+	err := s.exclusively(ctx, id, func() error {
+		var partitions []sharestate.Partition
+		err := s.withGroup(ctx, id, func(g *Group, _ *membership.Decision) error {
+			for _, topic := range g.ledger.topics() {
+				e, start := g.ledger[topic], int64(unknown)
+				if len(e.initialized) > 0 {
+					start = 0
+				}
+				for _, index := range without(e.initializing, e.initialized) {
+					partitions = append(partitions, sharestate.Partition{Topic: topic, Index: index, StateEpoch: g.Epoch, StartOffset: start})
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		s.Persister.Initialize(ctx, id, partitions)
+		return cmp.Or(s.finish(ctx, id, wholeTopics(partitions), endInitialization), firstError(partitions))
+	})
+	if err != nil && ctx.Err() == nil {
+		_ = s.withGroup(ctx, id, func(g *Group, d *membership.Decision) error { // a group that is loaded anew tries again by itself
+			g.Partition.Log.Warn().Err(err).Str("group", id).Msg("partitions of a share group can't be initialized yet")
+			membership.Soft(d, func(g *Group) { g.retryAt = d.Now.Add(initializeAgain) })
+			return nil
+		})
+	}
+}
+
+func firstError(partitions []sharestate.Partition) error {
+	for _, p := range partitions {
+		if p.Err != nil {
+			return p.Err
+		}
+	}
+	return nil
+}
+
+// wholeTopics returns the partitions of those topics in which none has failed.
+func wholeTopics(partitions []sharestate.Partition) (done []sharestate.Partition) {
+	for _, list := range sharestate.ByTopic(partitions) {
+		if firstError(list) == nil {
+			done = append(done, list...)
+		}
+	}
+	return done
+}
