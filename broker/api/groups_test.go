@@ -14,16 +14,17 @@ import (
 	"github.com/dohle-io/dohle/broker/server"
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
 
 // leaderless is a group coordinator that leads no partition.
-func leaderless(file *config.File) Groups {
+func leaderless(file *config.File) *group.Coordinator {
 	return group.New(group.Options{
 		Environment: group.Environment{NodeID: 1, Config: file, UUID: NewSharedRand(rand.New(rand.NewPCG(1, 2))).UUID, Log: zerolog.Nop()},
-		Clocks:      clock.System(),
+		Clocks:      clock.System(), Persister: &sharestate.Router{},
 	})
 }
 
