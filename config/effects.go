@@ -198,6 +198,15 @@ var effects = map[string]string{
 	"GroupMaxSize":                        "Most members of a classic group.",
 	"GroupCoordinatorRebalanceProtocols":  "Kinds of groups that may be used.",
 	"GroupCoordinatorAppendLingerMs":      "How long a coordinator gathers records for one write.",
+	"GroupStreamsMaxSize":                 "Most members of a streams group.",
+	"StreamsSessionTimeoutMs":             "A streams group's member silent for this long is removed.",
+	"StreamsHeartbeatIntervalMs":          "Time between heartbeats of a streams group's member.",
+	"StreamsAssignmentIntervalMs":         "Shortest time between two assignments of a streams group.",
+	"StreamsInitialRebalanceDelayMs":      "Time that an empty streams group waits for further members before it assigns tasks.",
+	"StreamsNumStandbyReplicas":           "Standby tasks for each task with state.",
+	"StreamsRackAwareAssignmentTags":      "Client tags that members are told to have; as in Apache Kafka 4.4, the assignor ignores them.",
+	"StreamsTaskOffsetIntervalMs":         "Told to members: time between reports of their task offsets.",
+	"StreamsAcceptableRecoveryLag":        "Told to members: the lag at which a warm-up task has caught up.",
 	"GroupConsumerMaxSize":                "Most members of a consumer group.",
 	"GroupConsumerAssignors":              "Server-side assignors of consumer groups, the first is the default.",
 	"GroupConsumerMigrationPolicy":        "Whether groups may turn from classic to consumer and back.",
@@ -304,4 +313,6 @@ var effects = map[string]string{
 	"SSLPrincipalMappingRules":           "How the name in a client's certificate becomes its principal.",
 	"SSLAllowDNChanges":                  "A new certificate may be for another name than the old one.",
 	"SSLAllowSANChanges":                 "A new certificate may lack alternative names of the old one.",
+
+	"GroupStreamsTopologyDescriptionPluginClass": "With org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin, topology descriptions are kept.",
 }

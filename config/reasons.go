@@ -11,8 +11,6 @@ var reasons = []struct{ pattern, text string }{
 	{"*remote.*", "Tiered storage is not served yet."},
 	{"*local.retention.*", "Tiered storage is not served yet."},
 	{"follower.fetch.last.tiered.offset.enable", "Tiered storage is not served yet."},
-	{"group.streams.*", "Streams groups are not served yet."},
-	{"streams.*", "Streams groups are not served yet."},
 	{"transaction.two.phase.commit.enable", "Two-phase commit is not served yet."},
 	{"sasl.oauthbearer.assertion.*", "This node asks for tokens with a client id and secret only."},
 	{"unstable.*", "There are no unreleased versions to turn on."},
@@ -46,6 +44,9 @@ var reasons = []struct{ pattern, text string }{
 	{"*.coordinator.cached.buffer.max.bytes", "Coordinators keep no buffers."},
 
 	// decided otherwise
+	{"*streams.*.warmup.replicas", "The assignor makes no warm-up tasks, as in Apache Kafka 4.4."},
+	{"group.streams.assignors", "There is one assignor, sticky; others are Java classes, which can't be loaded."},
+	{"streams.assignor.name", "There is one assignor, sticky; others are Java classes, which can't be loaded."},
 	{"controller.performance.*", "The controller does not log how long its work takes."},
 	{"early.start.listeners", "Controller listeners always accept first; the others when the broker is ready."},
 	{"initial.broker.registration.timeout.ms", "A starting broker goes on trying, and logs every ten seconds what it waits for."},

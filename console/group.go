@@ -20,6 +20,8 @@ type groupPage struct {
 
 const mostWaits = 10
 
+const notReady = "Topics of the application are missing, or have the wrong number of partitions. The log of each instance names them."
+
 func (v *visit) group() (any, error) {
 	name := v.query.Get("id")
 	found := v.listGroups(func(id string) bool { return id == name })
@@ -57,6 +59,8 @@ func (g *groupRow) explainState() []string {
 		return []string{"The group rebalances: it waits until all members have joined again. A member joins at its next poll()."}
 	case "CompletingRebalance":
 		return []string{"The group rebalances: its leader decides who reads which partitions."}
+	case membership.StateNotReady:
+		return []string{notReady}
 	case "Assigning", "Reconciling":
 		return []string{"The group rebalances: partitions move from some members to others."}
 	}
@@ -96,6 +100,8 @@ func (g *groupRow) explain(waits []group.Wait, now time.Time) (list []string) {
 			say(w, "Members or topics have changed: new partitions are about to be assigned.")
 		case membership.WaitRegexes:
 			say(w, "Topics are looked up that match the regular expressions of members.")
+		case membership.WaitTopics:
+			say(w, notReady)
 		case membership.WaitRevoke:
 			say(w, "%s must give up partitions, so that others can read them. It does at its next poll().", who)
 		case membership.WaitRelease:

@@ -61,6 +61,10 @@ func joinAgain(a server.Answer) server.Answer {
 		if resp.ErrorCode == kerr.GroupIDNotFound.Code {
 			resp.ErrorCode = kerr.UnknownMemberID.Code
 		}
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		if resp.ErrorCode == kerr.GroupIDNotFound.Code {
+			resp.ErrorCode = kerr.UnknownMemberID.Code
+		}
 	case *kmsg.OffsetCommitResponse:
 		for _, t := range resp.Topics {
 			for i := range t.Partitions {

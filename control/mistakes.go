@@ -157,6 +157,8 @@ func endlessTimeout(_ *memory, r *Request, did deed) {
 		name, session, poll = q.Group, time.Duration(q.SessionTimeoutMillis)*time.Millisecond, time.Duration(q.RebalanceTimeoutMillis)*time.Millisecond
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		name, poll = q.Group, time.Duration(q.RebalanceTimeoutMillis)*time.Millisecond
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		name, poll = q.Group, time.Duration(q.RebalanceTimeoutMillis)*time.Millisecond
 	}
 	if session > longestSession {
 		did("joined group %s with session.timeout.ms=%d", shortened(name), session.Milliseconds())

@@ -43,6 +43,7 @@ var reasons = map[membership.WaitFor]string{
 	membership.WaitMemberID:   "for a client to join with the member id %s, which it was given",
 	membership.WaitAssignment: "before it assigns the partitions anew (group.consumer.assignment.interval.ms, or the like for its kind)",
 	membership.WaitRegexes:    "for the topics that match its regular expressions",
+	membership.WaitTopics:     "for topics of its topology that are missing, or have the wrong number of partitions",
 	membership.WaitRevoke:     "for member %s to give partitions up",
 	membership.WaitRelease:    "for other members to give up partitions that member %s is to get",
 	membership.WaitReconcile:  "for a heartbeat of member %s, which does not know the newest assignment yet",

@@ -1,6 +1,9 @@
 package coordinator
 
-import "unicode/utf16"
+import (
+	"slices"
+	"unicode/utf16"
+)
 
 // PartitionFor returns the partition of an internal topic that holds a key, as Kafka computes it: the absolute value of
 // JavaHash modulo the number of partitions, where the smallest int32 counts as 0.
@@ -27,4 +30,18 @@ func JavaHash(s string) int32 {
 		hash = 31*(31*hash+high) + low
 	}
 	return hash
+}
+
+// JavaOrder sorts keys, given in the order of insertion, as a java.util.HashMap<String, …> iterates over them.
+func JavaOrder(keys []string) []string {
+	size := int32(16)
+	for float64(len(keys)) > 0.75*float64(size) {
+		size *= 2
+	}
+	bucket := func(key string) int32 {
+		hash := uint32(JavaHash(key))
+		return int32(hash^hash>>16) & (size - 1)
+	}
+	slices.SortStableFunc(keys, func(a, b string) int { return int(bucket(a) - bucket(b)) })
+	return keys
 }

@@ -52,7 +52,7 @@ func pictured(t testing.TB, props map[string]string, more ...metadata.Record) *D
 		&metadata.RegisterBrokerRecord{BrokerId: 3, BrokerEpoch: 3, EndPoints: ends("PLAINTEXT", "three", 9003), Fenced: true},
 		&metadata.RegisterBrokerRecord{BrokerId: 4, BrokerEpoch: 4, EndPoints: ends("INTERNAL", "four-i", 9104)},
 	}
-	h := &Handlers{NodeID: 1, ClusterID: "the-cluster", Config: file, Images: NewImages(), Loggers: loggers.New(zerolog.Nop().Level(zerolog.InfoLevel)), Quorum: stubQuorum{}, Groups: leaderless(file), Transactions: noneCoordinated(file),
+	h := &Handlers{Clock: clock.Machine, NodeID: 1, ClusterID: "the-cluster", Config: file, Images: NewImages(), Loggers: loggers.New(zerolog.Nop().Level(zerolog.InfoLevel)), Quorum: stubQuorum{}, Groups: leaderless(file), Transactions: noneCoordinated(file),
 		Rand: NewSharedRand(rand.New(rand.NewPCG(1, 2))), Telemetry: telemetry.NewReceiver(clock.Machine, compress.NewCodecs(), 1<<20),
 		ShareGroups:       leaderless(file).Shares(),
 		ShareCoordinator:  sharestate.New(sharestate.Options{Config: file, Clocks: clock.System()}),

@@ -87,7 +87,7 @@ func TestRequestsAskForTheRightsThatAreDocumented(t *testing.T) {
 var decisionsAsk = []int16{19, 20, 33, 37, 44}
 
 // ofState are rights that are asked for what a coordinator returns. There is nothing to return here.
-var ofState = map[int16]string{66: "DESCRIBE on TRANSACTIONAL_ID", 69: "DESCRIBE on TOPIC"}
+var ofState = map[int16]string{66: "DESCRIBE on TRANSACTIONAL_ID", 69: "DESCRIBE on TOPIC", 89: "DESCRIBE on TOPIC"}
 
 // rightsIn finds the rights in a text such as "ALTER or CLUSTER_ACTION on CLUSTER, READ on each TOPIC".
 func rightsIn(text string) map[string]bool {
@@ -107,6 +107,7 @@ func rightsIn(text string) map[string]bool {
 func rightsAsked(t *testing.T, a API) map[string]bool {
 	r, d, _ := wiredRig(t)
 	r.apply(&metadata.FeatureLevelRecord{Name: metadata.FeatureGroupVersion, FeatureLevel: 1})
+	r.apply(&metadata.FeatureLevelRecord{Name: metadata.FeatureStreamsVersion, FeatureLevel: 1})
 	r.h.Images.Publish(r.img)
 	access := &recordedAccess{asked: map[string]bool{}}
 	rng := rand.New(rand.NewPCG(7, uint64(a.Key)))

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 	"github.com/dohle-io/dohle/protocol"
 )
 
-// autoCreate has the topics to create on demand, because a Metadata request named them. Metadata waits for them for
+// autoCreate has the topics to create on demand, because Metadata or a topology named them. Metadata waits for them for
 // createWait, and then answers UNKNOWN_TOPIC_OR_PARTITION, as Kafka does without waiting; the client asks again.
 type autoCreate struct {
 	wake chan struct{} // one slot
@@ -24,20 +26,31 @@ type autoCreate struct {
 	running  bool
 	creating map[string]bool // topics that are waiting or being created
 	waiting  []creation
+	failed   map[string]failure
+}
+
+// failure says why a topic could not be created, and when that may be tried again.
+type failure struct {
+	why   string
+	until time.Time
 }
 
 func newAutoCreate() autoCreate {
-	return autoCreate{wake: make(chan struct{}, 1), creating: map[string]bool{}}
+	return autoCreate{wake: make(chan struct{}, 1), creating: map[string]bool{}, failed: map[string]failure{}}
 }
 
 // creation has the unknown topics of one request, and the caller on whose behalf they are created.
 type creation struct {
 	ctx   *server.Ctx // a copy that outlives the request; nil: on behalf of this broker, whatever the client may do
 	names []string
+
+	given map[string]kmsg.CreateTopicsRequestTopic // how to create them; nil: see topicToCreate
+	pause time.Duration                            // for how long failures are remembered
 }
 
 const (
 	maxCreating   = 10_000           // topics at a time; the client asks for more again
+	maxFailed     = 1_000            // failures that are remembered
 	createTimeout = 30 * time.Second // request.timeout.ms of Kafka's own client
 
 	// createWait is how long Metadata waits for topics that it has had created. Creation takes some
@@ -70,7 +83,7 @@ func (d *Dispatcher) createMissing(c *server.Ctx, req *kmsg.MetadataRequest, img
 // createAndWait requests the creation of topics on behalf of by, see creation, and waits for them for createWait. It returns the
 // newest image, or img if Run does not run.
 func (d *Dispatcher) createAndWait(c, by *server.Ctx, missing []string, img *metadata.Image) *metadata.Image {
-	if !d.creations.add(by, missing) {
+	if !d.creations.add(creation{ctx: by, names: missing}) {
 		return img
 	}
 	d.h.awaitImage(c, c.Now.Add(createWait), func(now *metadata.Image) bool {
@@ -84,14 +97,16 @@ func (d *Dispatcher) createAndWait(c, by *server.Ctx, missing []string, img *met
 }
 
 // CreateInternalTopic requests the creation of a coordinator's topic, and does not wait for it.
-func (d *Dispatcher) CreateInternalTopic(name string) { d.creations.add(nil, []string{name}) }
+func (d *Dispatcher) CreateInternalTopic(name string) {
+	d.creations.add(creation{names: []string{name}})
+}
 
 // add adds names that are not being created yet. It reports whether Run runs.
-func (a *autoCreate) add(by *server.Ctx, names []string) bool {
+func (a *autoCreate) add(n creation) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	fresh := make([]string, 0, len(names))
-	for _, name := range names {
+	fresh := make([]string, 0, len(n.names))
+	for _, name := range n.names {
 		if !a.creating[name] && len(a.creating) < maxCreating {
 			a.creating[name] = true
 			fresh = append(fresh, name)
@@ -100,7 +115,8 @@ func (a *autoCreate) add(by *server.Ctx, names []string) bool {
 	if len(fresh) == 0 {
 		return a.running
 	}
-	a.waiting = append(a.waiting, creation{ctx: by, names: fresh})
+	n.names = fresh
+	a.waiting = append(a.waiting, n)
 	select {
 	case a.wake <- struct{}{}:
 	default:
@@ -124,37 +140,62 @@ func (a *autoCreate) take() []creation {
 	return waiting
 }
 
-func (a *autoCreate) done(names []string) {
+// done ends a creation. failures has a reason for each topic that was not created.
+func (a *autoCreate) done(n creation, failures map[string]string, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, name := range names {
+	maps.DeleteFunc(a.failed, func(_ string, f failure) bool { return !now.Before(f.until) })
+	for _, name := range n.names {
 		delete(a.creating, name)
+		if why := failures[name]; why != "" && n.pause > 0 && len(a.failed) < maxFailed {
+			a.failed[name] = failure{why, now.Add(n.pause)}
+		}
 	}
 }
 
-// create sends a CreateTopics request for one creation to the controller.
-func (h *Handlers) create(ctx context.Context, n creation) {
+// failure returns why a topic could not be created a short time ago, or "".
+func (a *autoCreate) failure(name string, now time.Time) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if f := a.failed[name]; now.Before(f.until) {
+		return f.why
+	}
+	return ""
+}
+
+// create sends a CreateTopics request for one creation to the controller, and returns why topics were not created.
+func (h *Handlers) create(ctx context.Context, n creation) map[string]string {
+	failures := map[string]string{}
 	view := h.layers(h.Images.Image()).View()
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
 	req.TimeoutMillis = int32(createTimeout.Milliseconds())
 	for _, name := range n.names {
-		req.Topics = append(req.Topics, topicToCreate(view, name))
+		t, ok := n.given[name]
+		if !ok {
+			t = topicToCreate(view, name)
+		}
+		req.Topics = append(req.Topics, t)
 	}
 	resp, err := h.sendCreation(ctx, n.ctx, req)
 	if err != nil {
 		h.Log.Warn().Err(err).Strs("topics", n.names[:min(len(n.names), 10)]).Msg("topics could not be created on demand")
-		return
+		for _, name := range n.names {
+			failures[name] = *protocol.MessageOf(err)
+		}
+		return failures
 	}
 	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
+			failures[t.Topic] = *cmp.Or(t.ErrorMessage, protocol.MessageOf(kerr.ErrorForCode(t.ErrorCode)))
 			line := h.Log.Warn().Err(kerr.ErrorForCode(t.ErrorCode)).Str("topic", t.Topic)
-			if t.ErrorCode == kerr.InvalidReplicationFactor.Code {
+			if t.ErrorCode == kerr.InvalidReplicationFactor.Code && n.given[t.Topic].ReplicationFactor <= 0 {
 				line.Str("help", "start more brokers, or lower "+replicationKey(t.Topic))
 			}
 			line.Msg("topic could not be created on demand")
 		}
 	}
+	return failures
 }
 
 // replicationKey names the key for the number of replicas of a topic that is created on demand.

@@ -9,6 +9,7 @@ import (
 	"github.com/dohle-io/dohle/broker/server"
 	"github.com/dohle-io/dohle/coordinator"
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/group/streams"
 )
 
 // Groups is what handlers ask of the group coordinator; *group.Coordinator is one. Each method answers in Kafka's
@@ -29,6 +30,10 @@ type Groups interface {
 	ListGroups(ctx context.Context, by group.Caller, req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse
 	DescribeGroups(ctx context.Context, by group.Caller, req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse
 	DeleteGroups(ctx context.Context, by group.Caller, req *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse
+
+	StreamsGroupHeartbeat(ctx context.Context, by group.Caller, req *kmsg.StreamsGroupHeartbeatRequest) streams.Answer
+	StreamsGroupDescribe(ctx context.Context, by group.Caller, req *kmsg.StreamsGroupDescribeRequest) *kmsg.StreamsGroupDescribeResponse
+	StreamsGroupTopologyDescriptionUpdate(ctx context.Context, by group.Caller, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) *kmsg.StreamsGroupTopologyDescriptionUpdateResponse
 
 	ConsumerGroupHeartbeat(ctx context.Context, by group.Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse
 	ConsumerGroupDescribe(ctx context.Context, by group.Caller, req *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse

@@ -272,6 +272,21 @@ func TestConsumerGroupsMustBeConfiguredAndFinalized(t *testing.T) {
 	assert.Equal(t, []int16{unsupported, unsupported}, code(pictured(t, nil, &metadata.FeatureLevelRecord{Name: metadata.FeatureGroupVersion})))
 }
 
+func TestStreamsGroupsMustBeConfiguredAndFinalized(t *testing.T) {
+	codes := func(protocols string, level int16) []int16 {
+		d := pictured(t, map[string]string{"group.coordinator.rebalance.protocols": protocols,
+			"group.streams.topology.description.plugin.class": "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"},
+			&metadata.FeatureLevelRecord{Name: metadata.FeatureStreamsVersion, FeatureLevel: level})
+		return []int16{put[*kmsg.StreamsGroupHeartbeatResponse](t, d, "PLAINTEXT", false, &kmsg.StreamsGroupHeartbeatRequest{}).ErrorCode,
+			put[*kmsg.StreamsGroupDescribeResponse](t, d, "PLAINTEXT", false, &kmsg.StreamsGroupDescribeRequest{Groups: []string{"g"}}).Groups[0].ErrorCode,
+			put[*kmsg.StreamsGroupTopologyDescriptionUpdateResponse](t, d, "PLAINTEXT", false, &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{}).ErrorCode}
+	}
+	unsupported := kerr.UnsupportedVersion.Code
+	assert.NotContains(t, codes("classic,streams", 1), unsupported)
+	assert.Equal(t, []int16{unsupported, unsupported, unsupported}, codes("classic,consumer", 1))
+	assert.Equal(t, []int16{unsupported, unsupported, unsupported}, codes("classic,streams", 0))
+}
+
 func (s *seenGroups) JoinGroup(_ context.Context, _ group.Caller, req *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	s.join = req
 	resp := req.ResponseKind().(*kmsg.JoinGroupResponse)

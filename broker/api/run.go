@@ -2,7 +2,7 @@ package api
 
 import "context"
 
-// Run creates topics that Metadata was asked for, until ctx ends. It starts no goroutine; the broker runs it
+// Run creates topics on demand, until ctx ends. It starts no goroutine; the broker runs it
 // in one. Without it nothing is created on demand.
 func (d *Dispatcher) Run(ctx context.Context) error {
 	d.creations.setRunning(true)
@@ -11,8 +11,8 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 		select {
 		case <-d.creations.wake:
 			for _, n := range d.creations.take() {
-				d.h.create(ctx, n)
-				d.creations.done(n.names)
+				failures := d.h.create(ctx, n)
+				d.creations.done(n, failures, d.h.Clock.Now())
 			}
 		case <-ctx.Done():
 			return nil

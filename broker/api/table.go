@@ -98,9 +98,12 @@ var Table = []API{
 	writeShareGroupState,        // 85
 	deleteShareGroupState,       // 86
 	readShareGroupStateSummary,  // 87
+	streamsGroupHeartbeat,       // 88
+	streamsGroupDescribe,        // 89
 	describeShareGroupOffsets,   // 90
 	alterShareGroupOffsets,      // 91
 	deleteShareGroupOffsets,     // 92
+	streamsGroupTopology,        // 93
 	unregisterController,        // 94
 }
 

@@ -37,6 +37,8 @@ func pick[T any](m *maker, list ...T) T { return list[m.r.IntN(len(list))] }
 func (m *maker) body(msg *wire.Message, version int16) map[string]any {
 	fields := m.structure(msg.Name, msg.Fields, version)
 	switch msg.Name {
+	case "StreamsGroupHeartbeat", "StreamsGroupDescribe":
+		m.streams(msg.Name, fields)
 	case "JoinGroup":
 		m.join(fields, version)
 	case "IncrementalAlterConfigs":

@@ -175,6 +175,8 @@ func (p Plan) prepare() ([]*Node, []string, error) {
 			"log.retention.ms=-1", // records of scenarios have old timestamps
 			"log.segment.delete.delay.ms=1000",
 			// Groups of scenarios rebalance immediately and in a fixed order.
+			"group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0", "group.streams.max.size=6",
+			"group.streams.min.session.timeout.ms=1000", "group.streams.min.heartbeat.interval.ms=500",
 			"offsets.topic.num.partitions=5", "group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=300",
 			"group.consumer.min.session.timeout.ms=1000", "group.consumer.min.heartbeat.interval.ms=500",
 			"group.consumer.assignment.interval.ms=0", "group.max.size=6", "group.consumer.max.size=6", "group.consumer.assignor.offload.enable=false",

@@ -49,7 +49,7 @@ func (t *talk) useGroup(s *scenario.Step) error {
 // seesTopics waits until the coordinator knows the scenario's topics, which happens a little later than for clients.
 // Only heartbeats show that.
 func (t *talk) seesTopics(c *wire.Conn) error {
-	if !slices.ContainsFunc(t.inst.Steps, func(s *scenario.Step) bool { return s.Name == "ConsumerGroupHeartbeat" }) {
+	if !slices.ContainsFunc(t.inst.Steps, func(s *scenario.Step) bool { return strings.HasSuffix(s.Name, "GroupHeartbeat") }) {
 		return nil
 	}
 	var topics []any
@@ -99,9 +99,12 @@ func (s *Side) deleteGroups(c *wire.Conn, text string) {
 				continue
 			}
 			gone = append(gone, id)
-			if g["GroupType"] == "consumer" {
+			switch g["GroupType"] {
+			case "consumer":
 				s.emptyConsumer(c, id)
-			} else {
+			case "streams":
+				s.emptyStreams(c, id)
+			default:
 				s.emptyClassic(c, id)
 			}
 		}
@@ -123,6 +126,13 @@ func (s *Side) emptyClassic(c *wire.Conn, id string) {
 	if len(members) > 0 {
 		s.call(c, "LeaveGroup", 5, map[string]any{"GroupId": id, "Members": members})
 	}
+}
+
+func (s *Side) emptyStreams(c *wire.Conn, id string) {
+	answer, _ := s.call(c, "StreamsGroupDescribe", 0, map[string]any{"GroupIds": []any{id}})
+	scenario.Visit(answer, "Groups.Members.MemberId", func(holder map[string]any, field string, _ int) {
+		s.call(c, "StreamsGroupHeartbeat", 0, map[string]any{"GroupId": id, "MemberId": holder[field], "MemberEpoch": -1})
+	})
 }
 
 func (s *Side) emptyConsumer(c *wire.Conn, id string) {

@@ -165,7 +165,7 @@ func (t *talk) step(s *scenario.Step) error {
 // readsCommitted reports whether Apache Kafka answers a request from what the followers have already. About groups, Dohle waits
 // until they have everything.
 func readsCommitted(api string) bool {
-	return api == "DescribeGroups" || api == "ListGroups" || api == "ConsumerGroupDescribe" || api == "ListOffsets"
+	return api == "DescribeGroups" || api == "ListGroups" || strings.HasSuffix(api, "GroupDescribe") || api == "ListOffsets"
 }
 
 func (t *talk) raw(s *scenario.Step, c *channel) error {
@@ -272,7 +272,7 @@ func (t *talk) ask(s *scenario.Step, c *channel) error {
 		if err2 != nil {
 			return err2
 		}
-		if err == nil && fmt.Sprint(got) == want {
+		if err == nil && (fmt.Sprint(got) == want || strings.Contains(want, "*") && matches(want, fmt.Sprint(got))) {
 			break
 		}
 		if time.Now().After(deadline) {

@@ -25,7 +25,7 @@
 //
 //	capture NAME PATH          keeps a value of the answer for $NAME
 //	filter PATH FIELD TEXT     keeps the elements whose field starts with the text; `until` and `capture` see no others
-//	until PATH VALUE           asks again until the answer says so, two minutes at most
+//	until PATH VALUE           asks again until the answer says so, two minutes at most; * stands for any text
 //	mask PATH                  any value will do, as long as there is one
 //	sort PATH                  the order of this list means nothing
 //	differs ID PATH            a known difference: the row ID of docs/divergence.md

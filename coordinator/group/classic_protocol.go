@@ -56,26 +56,12 @@ func (g *classicRound) selectProtocol() string {
 		}
 	}
 	best, most := "", 0
-	for _, name := range javaOrder(voted) {
+	for _, name := range coordinator.JavaOrder(voted) {
 		if votes[name] > most {
 			best, most = name, votes[name]
 		}
 	}
 	return best
-}
-
-// javaOrder sorts keys, given in the order of insertion, as a java.util.HashMap<String, …> iterates over them.
-func javaOrder(keys []string) []string {
-	size := int32(16)
-	for float64(len(keys)) > 0.75*float64(size) {
-		size *= 2
-	}
-	bucket := func(key string) int32 {
-		hash := uint32(coordinator.JavaHash(key))
-		return int32(hash^hash>>16) & (size - 1)
-	}
-	slices.SortStableFunc(keys, func(a, b string) int { return int(bucket(a) - bucket(b)) })
-	return keys
 }
 
 // subscribedTopics returns the topics that the members subscribe to. It is nil when they are not known, because the

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator"
 )
 
 // completing makes the group one that waits for the leader's assignment; the first member leads.
@@ -227,10 +229,10 @@ func TestClassicProtocolIsTheOneMostMembersPrefer(t *testing.T) {
 
 // Equal votes go to the name that java.util.HashMap comes to first: checked against Java 17.
 func TestJavaOrderOfNames(t *testing.T) {
-	require.Equal(t, []string{"sticky", "range", "roundrobin", "cooperative-sticky"}, javaOrder([]string{"range", "roundrobin", "sticky", "cooperative-sticky"}))
-	require.Equal(t, strings.Fields("mm nn oo pp a b c d e f g h i range é j k l 😀x sticky"), javaOrder(strings.Fields("a b c d e f g h i j k l mm nn oo pp range sticky é 😀x")))
-	require.Equal(t, []string{"Aa", "BB"}, javaOrder([]string{"Aa", "BB"}), "one bucket: as they were put")
-	require.Equal(t, []string{"BB", "Aa"}, javaOrder([]string{"BB", "Aa"}))
+	require.Equal(t, []string{"sticky", "range", "roundrobin", "cooperative-sticky"}, coordinator.JavaOrder([]string{"range", "roundrobin", "sticky", "cooperative-sticky"}))
+	require.Equal(t, strings.Fields("mm nn oo pp a b c d e f g h i range é j k l 😀x sticky"), coordinator.JavaOrder(strings.Fields("a b c d e f g h i j k l mm nn oo pp range sticky é 😀x")))
+	require.Equal(t, []string{"Aa", "BB"}, coordinator.JavaOrder([]string{"Aa", "BB"}), "one bucket: as they were put")
+	require.Equal(t, []string{"BB", "Aa"}, coordinator.JavaOrder([]string{"BB", "Aa"}))
 }
 
 // A reason may have any length and is only logged (KAFKA-14744).

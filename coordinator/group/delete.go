@@ -7,12 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/protocol"
 )
 
 // DeleteGroups answers key 42, v0-3: groups of all kinds, each once, in the order asked.
 func (c *Coordinator) DeleteGroups(ctx context.Context, _ Caller, req *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
-	ids := unique(req.Groups)
+	ids := membership.Unique(req.Groups)
 	resp := req.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(ids))
 	failed := make([]error, len(ids))
@@ -67,16 +68,4 @@ func (c *Coordinator) byPartition(groups []string) map[int32][]int {
 		m[partition] = append(m[partition], i)
 	}
 	return m
-}
-
-func unique(list []string) []string {
-	seen := make(map[string]bool, min(len(list), 1024))
-	out := make([]string, 0, len(list))
-	for _, item := range list {
-		if !seen[item] {
-			seen[item] = true
-			out = append(out, item)
-		}
-	}
-	return out
 }

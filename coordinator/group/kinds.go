@@ -5,6 +5,7 @@ import (
 
 	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/share"
+	"github.com/dohle-io/dohle/coordinator/group/streams"
 )
 
 // Types of package membership that the methods of Coordinator take and return.
@@ -38,6 +39,10 @@ var kinds = []kindRow{
 	{
 		kind: membership.KindShare, records: []int16{10, 11, 12, 13, 14, 15}, session: membership.TimerSession,
 		new: func(s *State, id string) Group { return share.New(s.Partition, id, s.topicIndex) },
+	},
+	{
+		kind: membership.KindStreams, records: []int16{17, 19, 20, 21, 22, 23}, session: membership.TimerSession, yields: true,
+		new: func(s *State, id string) Group { return streams.New(s.Partition, id, s.topicIndex) },
 	},
 }
 

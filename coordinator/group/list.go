@@ -49,8 +49,16 @@ func newListFilter(req *kmsg.ListGroupsRequest) listFilter {
 	return f
 }
 
+// filterName returns a state as filters name it.
+func filterName(state string) string {
+	if state == membership.StateNotReady {
+		return "not_ready"
+	}
+	return strings.ToLower(state)
+}
+
 func (f listFilter) keeps(g Group) bool {
-	return (len(f.states) == 0 || slices.Contains(f.states, strings.ToLower(g.StateName()))) &&
+	return (len(f.states) == 0 || slices.Contains(f.states, filterName(g.StateName()))) &&
 		(len(f.types) == 0 || slices.Contains(f.types, string(g.Kind())))
 }
 

@@ -53,3 +53,16 @@ func Refused(err error) (code int16, message *string) {
 func Blank(s *string) bool {
 	return s != nil && strings.TrimFunc(*s, func(r rune) bool { return r <= ' ' }) == ""
 }
+
+// Unique returns the names of a request in their order, each once.
+func Unique(list []string) []string {
+	seen := make(map[string]bool, min(len(list), 1024))
+	out := make([]string, 0, len(list))
+	for _, item := range list {
+		if !seen[item] {
+			seen[item] = true
+			out = append(out, item)
+		}
+	}
+	return out
+}

@@ -19,7 +19,7 @@ type Spec[D any] struct {
 	MaxSize                                               config.Key[int32]         // key of the broker
 }
 
-// Rules is what a Core asks the group that embeds it. For Changed, Exclusive and Taken the Core has defaults.
+// Rules is what a Core asks the group that embeds it. For the last four methods the Core has defaults.
 type Rules[K Key[K], D Details[D]] interface {
 	// Key returns the key of a record; member is "" in those of the whole group. The other four return values.
 	Key(r RecordType, member string) record.Key
@@ -33,6 +33,9 @@ type Rules[K Key[K], D Details[D]] interface {
 
 	// Changed updates what the group derives from its members, in replay. old is nil for a new member, m for a removed one.
 	Changed(old, m *Member[K, D])
+
+	// IsClassic reports whether a member uses the classic protocol.
+	IsClassic(m *Member[K, D]) bool
 
 	// Exclusive reports whether a partition of the topic has at most one owner. Only those are in Core.Owners.
 	Exclusive(topic K) bool
@@ -91,6 +94,7 @@ func NewCore[K Key[K], D Details[D]](p *Partition, id string, index TopicIndex, 
 // States of a group.
 const (
 	StateEmpty       = "Empty"
+	StateNotReady    = "NotReady" // of streams groups only
 	StateAssigning   = "Assigning"
 	StateReconciling = "Reconciling"
 	StateStable      = "Stable"

@@ -53,8 +53,17 @@ type Step[K Key[K]] struct {
 	SubscriptionChanged bool
 	SubscribesNothing   bool
 
-	Untimed            bool // no rebalance timeout is started: a member of the classic protocol has its own
-	EpochPerRevocation bool // a member that has revoked and must revoke again does so in the next epoch (KIP-1071)
+	Untimed bool     // no rebalance timeout is started: a member of the classic protocol has its own
+	Roles   Roles[K] // nil unless the partitions are tasks
+}
+
+// Roles lets a member of a streams group change the role of a task without giving it up in between (KIP-1071).
+type Roles[K Key[K]] interface {
+	// Convert returns what the member keeps and revokes, given what it would if tasks in different roles were unrelated.
+	Convert(assigned, revoking Holding[K]) (Holding[K], Holding[K])
+
+	// Outdated reports whether something that the member has kept ends when it is granted more.
+	Outdated(topic K, partition int32, granted Holding[K]) bool
 }
 
 func (r *Step[K]) subscribed(topic K) bool { return r.Subscribed == nil || r.Subscribed(topic) }
@@ -67,7 +76,7 @@ func (g *Core[K, D]) Reconcile(d *Decision, m *Member[K, D], r Step[K]) (*Member
 	switch revoked := m.State == Unrevoked && !r.Owned.anyOf(m.Revoking); {
 	case m.State == Unknown && (r.Owned == nil || len(r.Owned) > 0):
 		return nil, Refuse(kerr.FencedMemberEpoch, "The %s group member is in a unknown state. The member must abandon all its %s and rejoin.", g.spec.Kind, g.spec.Units)
-	case revoked && r.EpochPerRevocation:
+	case revoked && r.Roles != nil: // further tasks are revoked in the next epoch
 		next = g.advance(m, &r, m.Epoch+1)
 	case revoked, m.State != Unrevoked && !m.Reconciled(r.TargetEpoch):
 		next = g.advance(m, &r, m.Epoch)
@@ -107,6 +116,9 @@ func (g *Core[K, D]) advance(m *Member[K, D], r *Step[K], epoch int32) *Member[K
 		return Contains(r.Target, topic, p) && r.subscribed(topic)
 	}
 	assigned, revoking := m.Assigned.Split(wanted)
+	if r.Roles != nil {
+		assigned, revoking = r.Roles.Convert(assigned, revoking)
+	}
 	if len(revoking) > 0 && r.Owned.anyOf(revoking) {
 		return m.moved(epoch, Unrevoked, assigned, revoking)
 	}
@@ -125,6 +137,9 @@ func (g *Core[K, D]) advance(m *Member[K, D], r *Step[K], epoch int32) *Member[K
 				free = free.add(t.Topic, p, r.TargetEpoch)
 			}
 		}
+	}
+	if r.Roles != nil {
+		_, assigned = assigned.Split(func(topic K, p int32) bool { return r.Roles.Outdated(topic, p, free) })
 	}
 	return m.moved(r.TargetEpoch, state, assigned.Merge(free), nil)
 }

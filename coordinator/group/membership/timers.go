@@ -15,6 +15,7 @@ const (
 	TimerClassicSession              // member of a classic group
 	TimerSession                     // member of any other group
 	TimerRebalance                   // member of any other group: must have revoked by then
+	TimerInitialDelay                // streams group: its first members get their tasks
 	TimerClassicJoin                 // classic member of a consumer group: must have joined again by then
 	TimerClassicSync                 // classic member of a consumer group: must have synced by then
 	TimerRegexRefresh                // consumer group: regular expressions are resolved again
@@ -39,6 +40,7 @@ var TimerNames = [...]string{
 	TimerClassicSession: "session ends",
 	TimerSession:        "session ends",
 	TimerRebalance:      "member must have given partitions up",
+	TimerInitialDelay:   "the first members get their tasks",
 	TimerClassicJoin:    "member must have joined again",
 	TimerClassicSync:    "member must have synced",
 	TimerRegexRefresh:   "regular expressions are resolved again",

@@ -25,6 +25,7 @@ type Wait struct {
 const (
 	WaitAssignment WaitFor = "assignment" // for the assignment interval, before a new target assignment is computed
 	WaitRegexes    WaitFor = "regexes"    // the resolution of the group's regular expressions
+	WaitTopics     WaitFor = "topics"     // for topics of a topology that are missing, or have the wrong number of partitions
 	WaitRevoke     WaitFor = "revoke"     // for a member to revoke partitions, until its rebalance timeout
 	WaitRelease    WaitFor = "release"    // for other members to release partitions of a member
 	WaitReconcile  WaitFor = "reconcile"  // for a heartbeat of a member that is not in the newest epoch yet

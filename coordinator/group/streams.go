@@ -1,0 +1,66 @@
+package group
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/group/streams"
+)
+
+// StreamsGroupHeartbeat answers key 88 (KIP-1071). Members join with epoch 0 and their topology, get their tasks, and leave
+// with a negative epoch. The caller creates the topics that the answer misses.
+func (c *Coordinator) StreamsGroupHeartbeat(ctx context.Context, by Caller, req *kmsg.StreamsGroupHeartbeatRequest) streams.Answer {
+	if err := streams.CheckHeartbeat(req); err != nil {
+		return streams.NewAnswer(req, err)
+	}
+	refuse := func(code int16) streams.Answer { return streams.NewAnswer(req, kerr.ErrorForCode(code)) }
+	return ask(ctx, c, req.Group, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
+		return streams.Heartbeat(s.Partition, t, by, req)
+	})
+}
+
+// StreamsGroupDescribe answers key 89: streams groups with their topologies and members. Groups of other kinds do not exist
+// for it.
+func (c *Coordinator) StreamsGroupDescribe(ctx context.Context, by Caller, req *kmsg.StreamsGroupDescribeRequest) *kmsg.StreamsGroupDescribeResponse {
+	resp := req.ResponseKind().(*kmsg.StreamsGroupDescribeResponse)
+	answer := func(g ...kmsg.StreamsGroupDescribeResponseGroup) *kmsg.StreamsGroupDescribeResponse {
+		return &kmsg.StreamsGroupDescribeResponse{Groups: g}
+	}
+	for _, id := range req.Groups {
+		refuse := func(code int16) *kmsg.StreamsGroupDescribeResponse {
+			return answer(streams.Undescribed(id, kerr.ErrorForCode(code)))
+		}
+		one := refuse(kerr.InvalidGroupID.Code)
+		if id != "" {
+			one = ask(ctx, c, id, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
+				return t.Answer(answer(streams.Describe(s.Partition, id, req.IncludeTopologyDescription)))
+			})
+		}
+		if !by.Fits(&one.Groups[0]) {
+			one = refuse(kerr.InvalidRequest.Code)
+		}
+		resp.Groups = append(resp.Groups, one.Groups[0])
+	}
+	return resp
+}
+
+// StreamsGroupTopologyDescriptionUpdate answers key 93: a member sends the description that a heartbeat has asked it for.
+func (c *Coordinator) StreamsGroupTopologyDescriptionUpdate(ctx context.Context, _ Caller, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) *kmsg.StreamsGroupTopologyDescriptionUpdateResponse {
+	type response = *kmsg.StreamsGroupTopologyDescriptionUpdateResponse
+	answer := func(err error) response {
+		resp := req.ResponseKind().(response)
+		resp.ErrorCode, resp.ErrorMessage = membership.Refused(err)
+		return resp
+	}
+	if err := streams.CheckDescription(c.env.Config, req); err != nil {
+		return answer(err)
+	}
+	refuse := func(code int16) response { return answer(kerr.ErrorForCode(code)) }
+	return ask(ctx, c, req.Group, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
+		return t.Answer(answer(streams.KeepDescription(s.Partition, req)))
+	})
+}

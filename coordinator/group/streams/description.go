@@ -1,0 +1,110 @@
+package streams
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// inMemoryPlugin is the one store of topology descriptions that Apache Kafka ships.
+const inMemoryPlugin = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
+
+// description has the sources, processors and sinks of a group's topology, for operators. It is kept in memory only; a new
+// coordinator asks a member for it again.
+type description struct {
+	sent  *kmsg.StreamsGroupDescribeResponseGroupTopologyDescription // nil = none yet
+	asked time.Time
+	pause time.Duration // after asked, before a member is asked again
+}
+
+// Types of the nodes of a description.
+const (
+	nodeSource int8 = 1 + iota
+	nodeProcessor
+	nodeSink
+)
+
+func keepsDescriptions(file *config.File) bool {
+	return config.GroupStreamsTopologyDescriptionPluginClass.Get(file) == inMemoryPlugin
+}
+
+// askForDescription asks one member for a missing description, and again after pauses that double from 30 s to an hour.
+func (b *beat) askForDescription() {
+	have := b.g.description
+	if !keepsDescriptions(b.p.Config) || have.sent != nil || b.m.Details.topologyEpoch < b.topology.Epoch || b.Now.Before(have.asked.Add(have.pause)) {
+		return
+	}
+	b.resp.TopologyDescriptionRequired = true
+	membership.Soft(b.Decision, func(g *Group) {
+		g.description = description{asked: b.Now, pause: min(max(2*have.pause, 30*time.Second), time.Hour)}
+	})
+}
+
+// CheckDescription validates a request without any state.
+func CheckDescription(file *config.File, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) error {
+	if !keepsDescriptions(file) {
+		return membership.Refuse(kerr.UnsupportedVersion, "The broker has no streams group topology description plugin configured.")
+	}
+	return checkIDs(req.MemberID, req.Group)
+}
+
+// KeepDescription keeps the description that a member has sent of its group's topology.
+func KeepDescription(p *membership.Partition, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) error {
+	g, err := find(p, req.Group)
+	if err != nil {
+		return err
+	}
+	if _, err := g.Member(req.MemberID, nil); err != nil {
+		return err
+	}
+	if g.topology != nil && req.TopologyEpoch != g.topology.Epoch {
+		return invalid("Topology epoch %d does not match the group's current topology epoch %d.", req.TopologyEpoch, g.topology.Epoch)
+	}
+	if protocol.MemoryOf(&req.TopologyDescription) > maxKept {
+		return membership.Refuse(kerr.StreamsTopologyDescriptionUpdateFailed, "A topology description must not take more than %d bytes.", maxKept)
+	}
+	sent := &kmsg.StreamsGroupDescribeResponseGroupTopologyDescription{}
+	for _, s := range req.TopologyDescription.Subtopologies {
+		nodes, err := cleanNodes(s.Nodes...)
+		if err != nil {
+			return err
+		}
+		sent.Subtopologies = append(sent.Subtopologies, kmsg.TopologyDescriptionSubtopology{SubtopologyID: s.SubtopologyID, Nodes: nodes})
+	}
+	for _, s := range req.TopologyDescription.GlobalStores {
+		nodes, err := cleanNodes(s.Source, s.Processor)
+		if err != nil {
+			return err
+		}
+		if s.Source.NodeType != nodeSource || s.Processor.NodeType != nodeProcessor {
+			return invalid("Global store must be composed of a source and a processor node.")
+		}
+		sent.GlobalStores = append(sent.GlobalStores, kmsg.TopologyDescriptionGlobalStore{Source: nodes[0], Processor: nodes[1]})
+	}
+	g.description.sent = sent
+	return nil
+}
+
+// cleanNodes returns nodes with only the fields of their types, and without repeated names.
+func cleanNodes(nodes ...kmsg.TopologyDescriptionNode) (list []kmsg.TopologyDescriptionNode, err error) {
+	for _, n := range nodes {
+		out := kmsg.TopologyDescriptionNode{Name: n.Name, NodeType: n.NodeType, Successors: membership.Unique(n.Successors)}
+		switch n.NodeType {
+		case nodeSource:
+			out.SourceTopics = membership.Unique(n.SourceTopics)
+		case nodeProcessor:
+			out.Stores = membership.Unique(n.Stores)
+		case nodeSink:
+			out.SinkTopic = n.SinkTopic
+		default:
+			return nil, invalid("Unknown topology node type: %d", n.NodeType)
+		}
+		list = append(list, out)
+	}
+	return list, nil
+}

@@ -1,0 +1,283 @@
+package streams
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/group/record"
+	"github.com/dohle-io/dohle/coordinator/group/streams/task"
+	"github.com/dohle-io/dohle/coordinator/group/streams/topology"
+)
+
+// Statuses of a heartbeat's answer. Package topology has those about topics.
+const (
+	statusStaleTopology     int8 = 0
+	statusShutdown          int8 = 4
+	statusAssignmentDelayed int8 = 5
+	statusMissingTags       int8 = 6
+)
+
+// Answer is the response to a heartbeat, and the internal topics that must be created for its group.
+type Answer struct {
+	*kmsg.StreamsGroupHeartbeatResponse
+	Missing []kmsg.CreateTopicsRequestTopic // shared: must not be changed
+}
+
+// NewAnswer returns an answer that has only an error, which may be nil.
+func NewAnswer(req *kmsg.StreamsGroupHeartbeatRequest, err error) Answer {
+	resp := req.ResponseKind().(*kmsg.StreamsGroupHeartbeatResponse)
+	resp.ErrorCode, resp.ErrorMessage = membership.Refused(err)
+	resp.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
+	return Answer{StreamsGroupHeartbeatResponse: resp}
+}
+
+// Heartbeat decides about a request that CheckHeartbeat has accepted. The reply is an Answer.
+func Heartbeat(p *membership.Partition, t coordinator.Turn, by membership.Caller, req *kmsg.StreamsGroupHeartbeatRequest) coordinator.Result {
+	b := &beat{Decision: p.Decide(req.Group, t.Now), p: p, by: by, req: req, owned: ownedTasks(req), resp: NewAnswer(req, nil)}
+	b.resp.MemberID, b.resp.MemberEpoch = req.MemberID, req.MemberEpoch
+	steps := []func() error{b.findGroup, b.updateMember, b.findTopology, b.configure, b.readProgress, b.rebalance, b.answer}
+	if req.MemberEpoch < 0 {
+		steps = []func() error{b.findGroup, b.leave}
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			refused := NewAnswer(req, err)
+			if refused.ErrorCode == kerr.UnknownServerError.Code { // the client is told no reason
+				p.Log.Warn().Err(err).Str("group", req.Group).Str("member", req.MemberID).Msg("heartbeat refused")
+			}
+			return t.Answer(refused)
+		}
+	}
+	return b.Result(t.Token, b.resp)
+}
+
+// beat is a heartbeat that is being decided. Each step adds what it has found out.
+type beat struct {
+	*membership.Decision
+	p     *membership.Partition
+	by    membership.Caller
+	req   *kmsg.StreamsGroupHeartbeatRequest
+	owned membership.Owned[task.Key]
+	resp  Answer
+
+	g          *Group
+	config     config.View
+	old, m     *member // before the heartbeat, and now
+	reassign   bool    // the member has changed in a way that needs a new assignment
+	topology   *topology.Topology
+	hash       int64
+	configured *topology.Configured
+	progress   progress
+}
+
+// tell adds a status to the answer.
+func (b *beat) tell(status int8, format string, args ...any) {
+	b.resp.Status = append(b.resp.Status, kmsg.StreamsGroupHeartbeatResponseStatus{StatusCode: status, StatusDetail: fmt.Sprintf(format, args...)})
+}
+
+// keep changes soft state once the records are written. As in Apache Kafka, that of the heartbeat which creates a group is lost.
+func (b *beat) keep(change func()) { membership.Soft(b.Decision, func(*Group) { change() }) }
+
+// findGroup finds the group. A join creates it, also in the place of an empty classic group, whose offsets stay.
+func (b *beat) findGroup() (err error) {
+	id, joins := b.req.Group, b.req.MemberEpoch == 0
+	have := b.p.Group(id)
+	if classic, ok := have.(membership.Classic); ok && joins && classic.Empty() {
+		b.Replace(classic)
+		have = nil
+	}
+	switch {
+	case have == nil && joins:
+		b.g = New(b.p, id, nil)
+	case have == nil && b.req.MemberEpoch > 0:
+		return membership.Refuse(kerr.GroupIDNotFound, "Streams group %s not found.", id)
+	default:
+		if b.g, err = find(b.p, id); err != nil {
+			return err
+		}
+	}
+	if b.config = b.g.Config(); joins {
+		return b.g.CheckSize(b.req.MemberID, b.req.InstanceID)
+	}
+	return nil
+}
+
+// leave removes the member. Its wish to shut the application down counts even if it has been fenced before.
+func (b *beat) leave() error {
+	if b.req.ShutdownApplication && !b.g.Empty() {
+		b.g.shutdownBy = cmp.Or(b.g.shutdownBy, b.req.MemberID)
+	}
+	return b.g.Leave(b.Decision, b.req.MemberID, b.req.InstanceID, b.req.MemberEpoch)
+}
+
+// updateMember stores what the member says about itself. A static member may return from another host without a rebalance.
+func (b *beat) updateMember() (err error) {
+	req := b.req
+	if b.old, err = b.g.Sender(b.Decision, req.MemberID, req.InstanceID, req.MemberEpoch, b.owned); err != nil {
+		return err
+	}
+	b.m = b.old.Updated(b.by, req.InstanceID, req.RackID, req.RebalanceTimeoutMillis, nil)
+	is := &b.m.Details
+	if req.MemberEpoch == 0 {
+		is.topologyEpoch, is.endpoint = req.Topology.Epoch, nil
+	}
+	if req.ProcessID != nil {
+		is.process = *req.ProcessID
+	}
+	if e := req.UserEndpoint; e != nil {
+		is.endpoint = &record.StreamsGroupMemberMetadataValueEndpoint{Host: e.Host, Port: e.Port}
+	}
+	if req.ClientTags != nil {
+		is.tags = map[string]string{}
+		for _, tag := range req.ClientTags {
+			is.tags[tag.Key] = tag.Value
+		}
+		if len(is.tags) < len(req.ClientTags) {
+			return errors.New("a client tag is given twice")
+		}
+	}
+	b.reassign = b.g.WriteMember(b.Decision, b.old, b.m) &&
+		(req.InstanceID == nil || !is.sameForAssignor(b.old.Details) || !membership.EqualText(b.m.Rack, b.old.Rack))
+	return nil
+}
+
+// findTopology stores the topology of the first member. Later ones must have the same, or one with an older epoch.
+func (b *beat) findTopology() error {
+	if b.topology = b.g.topology; b.req.Topology != nil {
+		switch sent, err := topology.FromRequest(b.req.Topology); {
+		case err != nil:
+			return err
+		case b.topology == nil:
+			b.topology = sent
+			b.Write(membership.Encode(&record.StreamsGroupTopologyKey{GroupId: b.g.ID()}, sent.Record()))
+		case sent.Epoch >= b.topology.Epoch && !sent.Equal(b.topology):
+			return invalid("Topology updates are not supported yet.")
+		}
+	}
+	if b.topology == nil {
+		return errors.New("the log has no topology of the group")
+	}
+	if epoch := b.m.Details.topologyEpoch; epoch < b.topology.Epoch {
+		b.tell(statusStaleTopology, "The member's topology epoch %d is behind the group's topology epoch %d.", epoch, b.topology.Epoch)
+	}
+	return nil
+}
+
+// configure derives the tasks from the topology, again whenever one of its topics has changed.
+func (b *beat) configure() (err error) {
+	g := b.g
+	if b.hash, b.configured = g.MetadataHash, g.configured; b.configured == nil || g.MetadataStale(b.Now) {
+		topics := membership.Subscriptions{}
+		for _, name := range b.topology.Topics() {
+			topics.Add(name, 0, 1)
+		}
+		b.hash = b.p.MetadataHash(topics)
+		if b.configured, err = b.topology.Configure(g.partitions); err != nil {
+			return err
+		}
+		g.MetadataChecked(b.Decision, g.Epoch)
+		b.keep(func() { g.configured = b.configured })
+	}
+	if b.configured.Problem != nil {
+		return nil
+	}
+	return checkTasksExist(b.owned, b.configured.Subtopologies)
+}
+
+// readProgress notes the member's task offsets, which tell the assignor who has state.
+func (b *beat) readProgress() (err error) {
+	before := b.g.progress[b.m.ID]
+	if b.progress.offsets, err = taskOffsets(b.req.TaskOffsets, before.offsets); err != nil {
+		return err
+	}
+	if b.req.TaskOffsets != nil || b.req.TaskEndOffsets != nil {
+		b.keep(func() { b.g.progress[b.m.ID] = b.progress })
+	}
+	b.progress.ends, err = taskOffsets(b.req.TaskEndOffsets, before.ends)
+	return err
+}
+
+// groupEpoch returns the group epoch, which it raises if the member, the topics or the configs have changed.
+func (b *beat) groupEpoch() int32 {
+	was, is := &b.g.stored, b.g.stored
+	is.MetadataHash, is.LastAssignmentConfigs, is.ValidatedTopologyEpoch = b.hash, assignmentConfigs(b.config), -1
+	if b.configured.Problem == nil {
+		is.ValidatedTopologyEpoch = b.topology.Epoch
+	}
+	if b.reassign || is.MetadataHash != was.MetadataHash || is.ValidatedTopologyEpoch != was.ValidatedTopologyEpoch ||
+		!slices.Equal(is.LastAssignmentConfigs, was.LastAssignmentConfigs) {
+		is.Epoch++
+		b.Write(b.g.Record(membership.EpochRecord, "", &is))
+	}
+	return is.Epoch
+}
+
+// rebalance moves the member towards its part of the newest target assignment.
+func (b *beat) rebalance() error {
+	epoch := b.groupEpoch()
+	targetEpoch, target, err := b.assign(epoch)
+	if err == nil && !b.m.Reconciled(targetEpoch) {
+		err = checkTasksOnce(b.owned)
+	}
+	if err != nil {
+		return err
+	}
+	step := membership.Step[task.Key]{TargetEpoch: targetEpoch, Target: target, Owned: b.owned, Roles: roles{b.g, b.m, target}}
+	if b.m, err = b.g.Reconcile(b.Decision, b.m, step); err != nil {
+		return err
+	}
+	b.g.RenewSession(b.Decision, b.m.ID)
+	b.resp.MemberEpoch, b.resp.HeartbeatIntervalMillis = b.m.Epoch, b.g.HeartbeatInterval(b.Decision, b.m, epoch, targetEpoch)
+	return nil
+}
+
+// answer tells the member its tasks if they have changed, and what else it must know.
+func (b *beat) answer() error {
+	g, resp := b.g, &b.resp
+	resp.TaskOffsetIntervalMillis = int32(config.StreamsTaskOffsetIntervalMs.Get(b.config).Milliseconds())
+	resp.AcceptableRecoveryLag = config.StreamsAcceptableRecoveryLag.Get(b.config)
+	moved := !b.m.Assigned.Equal(b.old.Assigned)
+	if moved || b.req.MemberEpoch == 0 {
+		tasks := onWire(b.m.Assigned.Assignment())
+		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = tasks.ActiveTasks, tasks.StandbyTasks, tasks.WarmupTasks
+	}
+	b.tellEndpoints(moved)
+	if problem := b.configured.Problem; problem != nil {
+		b.tell(problem.Status, "%s", problem.Detail)
+		resp.Missing = b.configured.Missing
+		if problem.Status == topology.MissingSourceTopics { // Kafka Streams gives up after two intervals: they must not be shortened
+			resp.HeartbeatIntervalMillis = int32(spec.HeartbeatInterval.Get(b.config).Milliseconds())
+		}
+	}
+	if by := cmp.Or(g.shutdownBy, b.m.ID); g.shutdownBy != "" || b.req.ShutdownApplication {
+		b.keep(func() { g.shutdownBy = by })
+		b.tell(statusShutdown, "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.", by)
+	}
+	if b.req.Version >= 1 {
+		b.tellMissingTags()
+		b.askForDescription()
+	}
+	return nil
+}
+
+func (b *beat) tellMissingTags() {
+	var missing []string
+	for _, tag := range config.StreamsRackAwareAssignmentTags.Get(b.config) {
+		if _, ok := b.m.Details.tags[tag]; !ok {
+			missing = append(missing, tag)
+		}
+	}
+	if len(missing) > 0 {
+		b.tell(statusMissingTags, "Missing required client tags for rack-aware standby assignment: [%s]. "+
+			"Configure them via 'client.tag.<tagKey>' in your Streams config.", strings.Join(missing, ", "))
+	}
+}

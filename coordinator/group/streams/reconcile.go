@@ -1,0 +1,81 @@
+package streams
+
+import (
+	"slices"
+
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/group/streams/task"
+)
+
+// processTask is a task in one role in one process.
+type processTask struct {
+	process   string
+	key       task.Key
+	partition int32
+}
+
+// hold adds the tasks of a member, which may be nil, to those of its process, or subtracts them.
+func (g *Group) hold(m *member, by int) {
+	if m == nil {
+		return
+	}
+	for _, t := range slices.Concat(m.Assigned, m.Revoking) {
+		for _, p := range t.Partitions {
+			id := processTask{m.Details.process, t.Topic, p}
+			if g.held[id] += by; g.held[id] == 0 {
+				delete(g.held, id)
+			}
+		}
+	}
+}
+
+// Exclusive implements membership.Rules: many members may have a copy of a task.
+func (g *Group) Exclusive(k task.Key) bool { return k.Role == task.Active }
+
+// Taken implements membership.Rules. A member waits until the task is active nowhere else, if it is to run it, and in any role
+// until the other members of its process have closed the task's state.
+func (g *Group) Taken(m *member, k task.Key, p int32) bool {
+	for role := range task.Roles {
+		if as := role.Of(k.Subtopology); g.held[processTask{m.Details.process, as, p}] > 0 && !m.Assigned.Has(as, p) {
+			return true
+		}
+	}
+	return g.Owner(k, p) != -1 || k.Role == task.Warmup && m.Assigned.Has(task.Active.Of(k.Subtopology), p)
+}
+
+// roles implements membership.Roles for one step of a member. A task that only changes its role stays with the member, which
+// so keeps the state open.
+type roles struct {
+	g      *Group
+	m      *member
+	target task.Set
+}
+
+// Convert lets the member keep a copy of a task that it will run, and gives it a copy at once in exchange for the task in
+// another role. Only of an active task must it confirm that it has stopped.
+func (r roles) Convert(assigned, revoking holding) (holding, holding) {
+	kept := map[task.Key]map[int32]int32{}
+	revoking, _ = revoking.Split(func(from task.Key, p int32) (revoke bool) {
+		for role := range task.Roles {
+			to := role.Of(from.Subtopology)
+			if !membership.Contains(r.target, to, p) || role != task.Active && r.g.Taken(r.m, to, p) {
+				continue
+			}
+			if role == task.Active {
+				to = from
+			}
+			if kept[to] == nil {
+				kept[to] = map[int32]int32{}
+			}
+			kept[to][p] = 0
+			return from.Role == task.Active
+		}
+		return true
+	})
+	return assigned.Merge(membership.HoldingOf(kept)), revoking
+}
+
+// Outdated reports whether a copy ends because the member now gets the active task.
+func (roles) Outdated(k task.Key, p int32, granted holding) bool {
+	return granted.Has(task.Active.Of(k.Subtopology), p)
+}

@@ -1,0 +1,89 @@
+package streams
+
+import (
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/group/record"
+	"github.com/dohle-io/dohle/coordinator/group/streams/task"
+	"github.com/dohle-io/dohle/coordinator/group/streams/topology"
+)
+
+// Replay implements membership.Group.
+func (g *Group) Replay(r record.Record) (deleted bool) {
+	switch v := r.Value.(type) {
+	case nil:
+		return g.replayTombstone(r.Key)
+	case *record.StreamsGroupMetadataValue:
+		g.stored, g.Epoch, g.MetadataHash = *v, v.Epoch, v.MetadataHash
+	case *record.StreamsGroupTopologyValue:
+		g.Drop()
+		g.topology = topology.New(v)
+		for _, topic := range g.topology.Topics() {
+			g.Subscribe(topic, 0, +1)
+		}
+	case *record.StreamsGroupMemberMetadataValue:
+		m := *g.MemberOrNew(r.Key.(*record.StreamsGroupMemberMetadataKey).MemberId)
+		m.Instance, m.Rack, m.Client, m.Host, m.RebalanceMs = v.InstanceId, v.RackId, v.ClientId, v.ClientHost, v.RebalanceTimeoutMs
+		m.Details = details{topologyEpoch: v.TopologyEpoch, process: v.ProcessId, endpoint: v.UserEndpoint, tags: map[string]string{}}
+		for _, tag := range v.ClientTags {
+			m.Details.tags[tag.Key] = tag.Value
+		}
+		g.Put(&m)
+	case *record.StreamsGroupTargetAssignmentMetadataValue:
+		g.TargetEpoch, g.TargetAt = v.AssignmentEpoch, v.AssignmentTimestamp
+	case *record.StreamsGroupTargetAssignmentMemberValue:
+		g.Target[r.Key.(*record.StreamsGroupTargetAssignmentMemberKey).MemberId] = targetOf(v.ActiveTasks, v.StandbyTasks, v.WarmupTasks)
+	case *record.StreamsGroupCurrentMemberAssignmentValue:
+		m := *g.MemberOrNew(r.Key.(*record.StreamsGroupCurrentMemberAssignmentKey).MemberId)
+		m.Epoch, m.Previous, m.State = v.MemberEpoch, v.PreviousMemberEpoch, membership.StateOf(v.State-firstState)
+		m.Assigned = holdingOf(m.Epoch, v.ActiveTasks, v.StandbyTasks, v.WarmupTasks)
+		m.Revoking = holdingOf(m.Epoch, v.ActiveTasksPendingRevocation, v.StandbyTasksPendingRevocation, v.WarmupTasksPendingRevocation)
+		g.Put(&m)
+	}
+	return false
+}
+
+func (g *Group) replayTombstone(key record.Key) (deleted bool) {
+	switch k := key.(type) {
+	case *record.StreamsGroupMetadataKey:
+		return true
+	case *record.StreamsGroupTopologyKey:
+		g.Drop()
+		g.topology = nil
+	case *record.StreamsGroupMemberMetadataKey:
+		g.Remove(k.MemberId)
+	case *record.StreamsGroupTargetAssignmentMetadataKey:
+		g.TargetEpoch, g.TargetAt = -1, 0
+	case *record.StreamsGroupTargetAssignmentMemberKey:
+		delete(g.Target, k.MemberId)
+	case *record.StreamsGroupCurrentMemberAssignmentKey:
+		g.RemoveCurrent(k.MemberId)
+	}
+	return false
+}
+
+// targetOf returns the tasks of a record, given in the order of the roles.
+func targetOf(lists ...[]targetTasks) (set task.Set) {
+	for role, list := range lists {
+		set = append(set, membership.Sorted(list, func(t targetTasks) (task.Key, []int32) {
+			return task.Role(role).Of(t.SubtopologyId), t.Partitions
+		})...)
+	}
+	return set
+}
+
+// holdingOf is targetOf for a current assignment. Tasks without epochs get that of the member.
+func holdingOf(memberEpoch int32, lists ...[]currentTasks) holding {
+	all := map[task.Key]map[int32]int32{}
+	for role, list := range lists {
+		for _, t := range list {
+			epochs := map[int32]int32{}
+			for i, p := range t.Partitions {
+				if epochs[p] = memberEpoch; len(t.AssignmentEpochs) == len(t.Partitions) {
+					epochs[p] = t.AssignmentEpochs[i]
+				}
+			}
+			all[task.Role(role).Of(t.SubtopologyId)] = epochs
+		}
+	}
+	return membership.HoldingOf(all)
+}

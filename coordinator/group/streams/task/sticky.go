@@ -1,0 +1,206 @@
+package task
+
+import (
+	"cmp"
+	"container/heap"
+	"maps"
+	"slices"
+)
+
+// Subtopology is what the assignor knows of a subtopology.
+type Subtopology struct {
+	Tasks    int32
+	Stateful bool // only such tasks have standbys
+}
+
+// Member is what the assignor knows of a member.
+type Member struct {
+	Process string
+	Tasks   Set          // that it has now
+	Offsets map[ID]int64 // how far the state on its disk has come, also of tasks that it had earlier
+}
+
+// Sticky returns the target assignment of each member, of which there must be at least one.
+//
+// Every task is active on one member. A stateful task also gets that many standbys, as far as there are processes without
+// it. A task goes to a member that has its state, unless that member has its share of tasks already; else it goes to the
+// process with the fewest tasks for each member.
+//
+// For example, a runs the tasks 0 to 3 and b joins, with one standby: a keeps 0 and 1, and stands by for 2 and 3, whose state
+// it has; b gets the other roles.
+func Sticky(subtopologies map[string]Subtopology, members []Member, standbys int) []Set {
+	var tasks, copies []job
+	for name, s := range subtopologies {
+		for p := range s.Tasks {
+			tasks = append(tasks, job{ID{name, p}, Active})
+			for i := 0; s.Stateful && i < min(standbys, len(members)); i++ {
+				copies = append(copies, job{ID{name, p}, Standby})
+			}
+		}
+	}
+	a := newAssignor(members)
+	a.shares = [2]share{Active: {len(tasks), len(members)}, Standby: {len(tasks) + len(copies), len(members)}}
+
+	// Keeping tasks in the order of partitions, and spreading them in the order of subtopologies, gives each member a
+	// part of each subtopology. Standbys go backwards, so that they begin with the tasks that were taken from a member.
+	byPartition := func(t, u job) int { return cmp.Or(cmp.Compare(t.Partition, u.Partition), t.Compare(u.ID)) }
+	slices.SortFunc(tasks, byPartition)
+	tasks = slices.DeleteFunc(slices.DeleteFunc(tasks, a.offerToRunner), a.offerToCopy)
+	slices.SortFunc(tasks, func(t, u job) int { return t.Compare(u.ID) })
+	a.spread(tasks)
+
+	slices.SortFunc(copies, func(t, u job) int { return byPartition(u, t) })
+	copies = slices.DeleteFunc(copies, func(t job) bool { return a.offerToRunner(t) || a.offerToCopy(t) })
+	slices.SortFunc(copies, func(t, u job) int { return u.Compare(t.ID) })
+	a.spread(copies)
+
+	sets := make([]Set, len(members))
+	for i, jobs := range a.targets {
+		sets[i] = setOf(jobs)
+	}
+	return sets
+}
+
+// assignor is an assignment in the making. Members are known by their index.
+type assignor struct {
+	targets   [][]job
+	processOf []*process
+	processes []*process   // by id
+	runner    map[ID]int   // the member on which a task is active now
+	copies    map[ID][]int // members with state of a task: standbys first, and the most advanced first
+	shares    [2]share     // Active counts active tasks, Standby tasks in both roles
+}
+
+type process struct {
+	members []int
+	has     map[ID]bool
+}
+
+// lighter reports whether p has fewer tasks for each member than q.
+func (p *process) lighter(q *process) bool {
+	return len(p.has)*len(q.members) < len(q.has)*len(p.members)
+}
+
+// share counts the members that may get more tasks, and the tasks that they will have together.
+type share struct{ tasks, members int }
+
+// size returns how many tasks one of them may have.
+func (s share) size() int {
+	if s.members == 0 {
+		return 0
+	}
+	return (s.tasks + s.members - 1) / s.members
+}
+
+func newAssignor(members []Member) *assignor {
+	a := &assignor{targets: make([][]job, len(members)), runner: map[ID]int{}, copies: map[ID][]int{}}
+	processes, others := map[string]*process{}, map[ID][]int{}
+	for i, m := range members {
+		if processes[m.Process] == nil {
+			processes[m.Process] = &process{has: map[ID]bool{}}
+		}
+		p := processes[m.Process]
+		p.members = append(p.members, i)
+		a.processOf = append(a.processOf, p)
+		for _, t := range m.Tasks {
+			for _, partition := range t.Partitions {
+				switch id := (ID{t.Topic.Subtopology, partition}); t.Topic.Role {
+				case Active:
+					a.runner[id] = i
+				case Standby:
+					a.copies[id] = append(a.copies[id], i)
+				}
+			}
+		}
+		for id := range m.Offsets {
+			if !slices.Contains(a.copies[id], i) {
+				others[id] = append(others[id], i)
+			}
+		}
+	}
+	for _, holders := range []map[ID][]int{a.copies, others} {
+		for id, list := range holders {
+			slices.SortStableFunc(list, func(i, j int) int { return cmp.Compare(members[j].Offsets[id], members[i].Offsets[id]) })
+		}
+	}
+	for id, list := range others {
+		a.copies[id] = append(a.copies[id], list...)
+	}
+	for _, id := range slices.Sorted(maps.Keys(processes)) {
+		a.processes = append(a.processes, processes[id])
+	}
+	return a
+}
+
+func (a *assignor) give(t job, member int) {
+	a.targets[member] = append(a.targets[member], t)
+	a.processOf[member].has[t.ID] = true
+	for i, s := range a.shares {
+		if n := len(a.targets[member]); n == s.size() {
+			a.shares[i] = share{s.tasks - n, s.members - 1}
+		}
+	}
+}
+
+// offer gives a task to a member that has room for it, and reports whether it did.
+func (a *assignor) offer(t job, member int) bool {
+	if a.processOf[member].has[t.ID] || len(a.targets[member]) >= a.shares[t.role].size() {
+		return false
+	}
+	a.give(t, member)
+	return true
+}
+
+// offerToRunner offers a task to the member on which it is active now.
+func (a *assignor) offerToRunner(t job) bool {
+	member, ok := a.runner[t.ID]
+	return ok && a.offer(t, member)
+}
+
+// offerToCopy offers a task to the member with the best copy of its state. A worse copy is preferred if both its member
+// and its process have less to do.
+func (a *assignor) offerToCopy(t job) bool {
+	best := -1
+	for _, m := range a.copies[t.ID] {
+		if p := a.processOf[m]; !p.has[t.ID] && (best < 0 || p.lighter(a.processOf[best]) && a.byLoad(m, best) < 0) {
+			best = m
+		}
+	}
+	return best >= 0 && a.offer(t, best)
+}
+
+func (a *assignor) byLoad(i, j int) int { return len(a.targets[i]) - len(a.targets[j]) }
+
+// spread gives each task to the member with the fewest tasks in the lightest process that lacks it, if there is one.
+func (a *assignor) spread(tasks []job) {
+	queue := &lightestFirst{}
+	for _, p := range a.processes {
+		heap.Push(queue, p)
+	}
+	for _, t := range tasks {
+		var tried []*process
+		for queue.Len() > 0 {
+			p := heap.Pop(queue).(*process)
+			if tried = append(tried, p); !p.has[t.ID] {
+				a.give(t, slices.MinFunc(p.members, a.byLoad))
+				break
+			}
+		}
+		for _, p := range slices.Backward(tried) {
+			heap.Push(queue, p)
+		}
+	}
+}
+
+// lightestFirst is a heap of processes.
+type lightestFirst []*process
+
+func (h *lightestFirst) Len() int           { return len(*h) }
+func (h *lightestFirst) Less(i, j int) bool { return (*h)[i].lighter((*h)[j]) }
+func (h *lightestFirst) Swap(i, j int)      { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
+func (h *lightestFirst) Push(p any)         { *h = append(*h, p.(*process)) }
+func (h *lightestFirst) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}

@@ -1,0 +1,64 @@
+package task
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dohle-io/dohle/coordinator/group/assign"
+)
+
+// ID names a task.
+type ID struct {
+	Subtopology string
+	Partition   int32
+}
+
+// Compare orders tasks by subtopology, then by partition.
+func (id ID) Compare(other ID) int {
+	return cmp.Or(cmp.Compare(id.Subtopology, other.Subtopology), cmp.Compare(id.Partition, other.Partition))
+}
+
+// Role is what a member does with a task.
+type Role uint8
+
+const (
+	Active  Role = iota // processes its records
+	Standby             // keeps a copy of its state, in case the active task fails
+	Warmup              // builds a copy of its state, to take the task over
+
+	Roles // how many there are
+)
+
+// Key stands for the tasks of a subtopology in one role. It is to tasks what a topic is to partitions.
+type Key struct {
+	Role        Role
+	Subtopology string
+}
+
+// Of returns the key of a subtopology's tasks in this role.
+func (r Role) Of(subtopology string) Key { return Key{r, subtopology} }
+
+// Compare orders keys by role, then by subtopology.
+func (k Key) Compare(other Key) int {
+	return cmp.Or(cmp.Compare(k.Role, other.Role), cmp.Compare(k.Subtopology, other.Subtopology))
+}
+
+// Set is the tasks of a member in all roles, sorted.
+type Set = assign.Set[Key]
+
+// job is a task in one role.
+type job struct {
+	ID
+	role Role
+}
+
+func setOf(jobs []job) (s Set) {
+	slices.SortFunc(jobs, func(a, b job) int { return cmp.Or(cmp.Compare(a.role, b.role), a.Compare(b.ID)) })
+	for _, j := range jobs {
+		if key := j.role.Of(j.Subtopology); len(s) == 0 || s[len(s)-1].Topic != key {
+			s = append(s, assign.Entry[Key]{Topic: key})
+		}
+		s[len(s)-1].Partitions = append(s[len(s)-1].Partitions, j.Partition)
+	}
+	return s
+}

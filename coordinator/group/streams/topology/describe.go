@@ -1,0 +1,71 @@
+package topology
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// Describe returns the topology for StreamsGroupDescribe: as the members sent it, or, if c is ready, with the partitions
+// that its internal topics have. c may be nil.
+func (t *Topology) Describe(c *Configured) *kmsg.StreamsGroupDescribeResponseGroupTopology {
+	list := func(names []string) []string { return slices.Sorted(slices.Values(names)) }
+	var decided map[string]int32
+	if c != nil && c.Problem == nil {
+		list, decided = distinct, c.decided
+	}
+	infos := func(topics []internalTopic) (list []kmsg.TopicInfo) {
+		for _, topic := range topics {
+			info := kmsg.TopicInfo{Topic: topic.Name, NumPartitions: cmp.Or(topic.Partitions, decided[topic.Name]), ReplicationFactor: topic.ReplicationFactor}
+			for _, c := range topic.TopicConfigs {
+				info.Configs = append(info.Configs, kmsg.TopicInfoConfig{Key: c.Key, Value: c.Value})
+			}
+			list = append(list, info)
+		}
+		slices.SortStableFunc(list, func(a, b kmsg.TopicInfo) int { return cmp.Compare(a.Topic, b.Topic) })
+		return list
+	}
+	out := &kmsg.StreamsGroupDescribeResponseGroupTopology{Epoch: t.Epoch, Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{}}
+	for _, s := range t.sorted() {
+		out.Subtopologies = append(out.Subtopologies, kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
+			SubtopologyID: s.SubtopologyId, SourceTopics: list(s.SourceTopics), RepartitionSinkTopics: list(s.RepartitionSinkTopics),
+			RepartitionSourceTopics: infos(s.RepartitionSourceTopics), StateChangelogTopics: infos(s.StateChangelogTopics)})
+	}
+	return out
+}
+
+// sorted returns the subtopologies by id.
+func (t *Topology) sorted() []subtopology {
+	return slices.SortedFunc(slices.Values(t.subtopologies), func(a, b subtopology) int { return cmp.Compare(a.SubtopologyId, b.SubtopologyId) })
+}
+
+// Names returns the names of the internal topics of a request or an answer.
+func Names(topics []kmsg.TopicInfo) (list []string) {
+	for _, topic := range topics {
+		list = append(list, topic.Topic)
+	}
+	return list
+}
+
+// ReadBy returns the partitions that tasks of a described topology read. A topic that is smaller than the other inputs of
+// its subtopology lacks some of them.
+func ReadBy(t *kmsg.StreamsGroupDescribeResponseGroupTopology, tasks []kmsg.TaskIDs) (list []protocol.TopicPartition) {
+	if t == nil {
+		return nil
+	}
+	partitions := map[string][]int32{}
+	for _, of := range tasks {
+		partitions[of.SubtopologyID] = of.Partitions
+	}
+	for _, s := range t.Subtopologies {
+		for _, topic := range slices.Concat(s.SourceTopics, Names(s.RepartitionSourceTopics)) {
+			for _, p := range partitions[s.SubtopologyID] {
+				list = append(list, protocol.TopicPartition{Topic: topic, Partition: p})
+			}
+		}
+	}
+	return list
+}
