@@ -29,10 +29,11 @@ node/node_modules/.ready: node/package.json node/package-lock.json
 	touch $@
 
 # Its prebuilt binary comes from no registry, so the package builds what it carries, with the machine's libcurl and OpenSSL.
+# With more than one job its build asks for config.h before it has made it.
 node-confluent: node/$(CKJS)/.ready
 node/$(CKJS)/.ready: node/node_modules/.ready
 	@test -e /usr/include/curl/curl.h -o -e /usr/include/x86_64-linux-gnu/curl/curl.h || { echo "libcurl's headers are not there: apt-get install libcurl4-openssl-dev" >&2; exit 1; }
-	cd node/$(CKJS) && JOBS=2 CKJS_LINKING=dynamic MAKEFLAGS= npx node-pre-gyp install --build-from-source=@confluentinc/kafka-javascript --nodedir=/usr >build.log 2>&1 || { tail -20 build.log; exit 1; }
+	cd node/$(CKJS) && JOBS=1 CKJS_LINKING=dynamic MAKEFLAGS= npx node-pre-gyp install --build-from-source=@confluentinc/kafka-javascript --nodedir=/usr >build.log 2>&1 || { tail -20 build.log; exit 1; }
 	touch $@
 
 go:
