@@ -12,7 +12,7 @@ COMPAT        := cd compat-tests && $(GO) run ./cmd/compat
 FUZZTIME      ?= 30s
 
 # Tests of compat that take long for what they find: LONG=1 runs them, or RUN with a name.
-SLOW := ^(TestEcosystem|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters)$$
+SLOW := ^(TestEcosystem|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestOthersFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters)$$
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -64,8 +64,8 @@ clients: ## install the stock clients of compat-tests/clients, each from its own
 ecosystem: build compat-tests/kafka/classpath.txt ## Kafka Connect, MirrorMaker, Debezium, Spark, Flink and Spring on Apache Kafka and on Dohle (UPDATE=1 writes the README's table)
 	cd compat-tests && $(GO) test -count 1 -timeout 60m -run TestEcosystem -v . $(if $(UPDATE),-update)
 
-sweep: ## crash a node at every change of its disks, by kill and by power failure (SEED=n)
-	DOHLE_SWEEP=all DOHLE_SEED=$(or $(SEED),1) $(GO) test -count 1 -run TestAnyMomentMayBeTheLast ./broker
+sweep: ## crash a node at every change of its disks, by kill and by power failure, and fill the disk at every write (SEED=n)
+	DOHLE_SWEEP=all DOHLE_SEED=$(or $(SEED),1) $(GO) test -count 1 -run 'TestAnyMomentMayBeTheLast|TestAFullDiskAtAnyOperation' ./broker ./storage
 
 sim: ## the simulations of the quorum, of partitions, and of transactions (SEEDS=n, first SEED=n)
 	$(GO) test -count 1 -run 'TestSimulatedQuorum|TestReplicas|TestTransactions' -timeout 0 ./controller/quorum ./internal/sim -seeds $(or $(SEEDS),5000) -seed $(or $(SEED),1)

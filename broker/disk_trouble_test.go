@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -34,10 +35,10 @@ func (d aDisk) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, erro
 
 // troubles are failures of one write or sync of a segment; the disk works again right after.
 var troubles = map[string]vfs.Rule{
-	"no space":          {Kinds: vfs.KindWrite, Pattern: "*.log", Nth: 1, Err: syscall.ENOSPC},
-	"no space, halfway": {Kinds: vfs.KindWrite, Pattern: "*.log", Nth: 1, Err: syscall.ENOSPC, Short: true},
-	"write error":       {Kinds: vfs.KindWrite, Pattern: "*.log", Nth: 1, Err: syscall.EIO},
-	"fsync error":       {Kinds: vfs.KindSync, Pattern: "*.log", Nth: 1, Err: syscall.EIO},
+	"no space at an fsync": {Kinds: vfs.KindSync, Pattern: "*.log", Nth: 1, Err: syscall.ENOSPC},
+	"write error, halfway": {Kinds: vfs.KindWrite, Pattern: "*.log", Nth: 1, Err: syscall.EIO, Short: true},
+	"write error":          {Kinds: vfs.KindWrite, Pattern: "*.log", Nth: 1, Err: syscall.EIO},
+	"fsync error":          {Kinds: vfs.KindSync, Pattern: "*.log", Nth: 1, Err: syscall.EIO},
 }
 
 // ledger remembers what was acknowledged where.
@@ -256,4 +257,53 @@ func TestAFailureOfTheMetadataLogEndsTheNode(t *testing.T) {
 			require.NoError(t, n.stop())
 		})
 	}
+}
+
+// On a disk without any space a node serves reads, refuses writes, stops, and waits at its start. With space it goes on by itself.
+func TestADiskWithoutSpaceNeverEndsTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewFault(vfs.NewMem())
+		full := vfs.Rule{Kinds: vfs.KindWrite | vfs.KindCreate | vfs.KindRename, Nth: 1, Last: -1, Err: syscall.ENOSPC, Short: true}
+		n, err := start(t, memnet.New(), disk, nil)
+		require.NoError(t, err)
+		id, err := n.createTopic("t", 2)
+		require.NoError(t, err)
+		acked := ledger{}
+		write := func(p int32, value string) error {
+			offset, err := n.produce("t", id, p, -1, -1, -1, []string{value})
+			if err == nil {
+				acked.add(p, offset, value)
+			}
+			return err
+		}
+		fill := func(topic string) {
+			disk.Fail(full)
+			require.ErrorIs(t, write(0, "refused"), kerr.KafkaStorageError)
+			require.ErrorIs(t, write(1, "refused"), kerr.KafkaStorageError)
+			_, err = n.createTopic(topic, 1)
+			require.Error(t, err)
+			time.Sleep(time.Minute)
+			require.ErrorContains(t, n.b.Quorum().Trouble(), "waits for space")
+			require.True(t, n.b.Store().Dirs()[0].Full())
+			acked.reads(t, n, "t")
+		}
+		require.NoError(t, write(0, "before"))
+		fill("late")
+		disk.Heal()
+		time.Sleep(time.Second)
+		require.Contains(t, n.topicIDs(), "late")
+		require.Zero(t, n.b.Image().Topics.ByName("t").Partition(0).LeaderEpoch, "the broker was not fenced")
+		require.NoError(t, write(0, "after"))
+		require.NoError(t, write(1, "after"))
+
+		fill("never")
+		require.ErrorIs(t, n.stop(), syscall.ENOSPC, "the stop is not clean")
+		require.NoError(t, n.b.Err())
+		time.AfterFunc(15*time.Second, disk.Heal)
+		n, err = start(t, memnet.New(), disk, nil)
+		require.NoError(t, err)
+		require.NoError(t, write(0, "at last"))
+		acked.reads(t, n, "t")
+		require.NoError(t, n.stop())
+	})
 }

@@ -124,6 +124,7 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 		FS: b.o.FS, Clocks: b.o.Clocks, Log: b.logs.Of(loggers.Storage, nil), CleanerLog: b.logs.Of(loggers.Cleaner, nil), Codecs: codecs, Rand: b.o.rng(rngStorage),
 		Dirs: b.cfg.LogDirs(), NodeID: b.cfg.NodeID(), ClusterID: b.clusterID,
 		DefaultConfig:            func(string) storage.LogConfig { return defaults },
+		Stopping:                 b.done,
 		BrokerEpoch:              b.brokerEpoch,
 		Cleaner:                  b.cleanerConfig,
 		CacheWindow:              cacheWindow(),
@@ -188,6 +189,7 @@ func (b *Broker) openQuorum(codecs *compress.Codecs) error {
 			RetentionAge:          config.MetadataMaxRetentionMs.Get(b.cfg),
 			DeleteDelay:           config.InternalMetadataDeleteDelayMillis.Get(b.cfg),
 		},
+		Stopping:  b.done,
 		Transport: peer.Transport{Client: b.peers},
 	}
 	if bytes, ok := config.InternalMetadataLogSegmentBytes.Find(b.cfg); ok {

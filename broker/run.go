@@ -209,7 +209,9 @@ func (b *Broker) logWaiting(ctx context.Context) {
 			line.Strs("dohle.discovery.seeds", config.DohleDiscoverySeeds.Get(b.cfg))
 		}
 		leader, epoch, _, known := b.quorum.Leader()
-		if err := b.heartbeats.refusal(); err != nil {
+		if err := b.quorum.Trouble(); err != nil {
+			line.Msgf("not serving yet: %v", err)
+		} else if err := b.heartbeats.refusal(); err != nil {
 			line.Err(err).Int32("broker", b.cfg.NodeID()).Msg("not serving yet: the controller refuses the registration of this broker")
 		} else if known {
 			line.Int32("leader", leader).Int32("epoch", epoch).Msg("not serving yet: waiting for the records of the metadata quorum's leader and for the registration there")

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -58,6 +60,94 @@ func TestClientsFillTheDiskAndNothingIsLost(t *testing.T) {
 	}
 }
 
+// Another program takes every byte of the disks, also each one that is freed, while a producer writes: no node ends, everything
+// acknowledged is read, topics are deleted, and the producer goes on by itself when the program is gone.
+func TestOthersFillTheDiskAndNothingIsLost(t *testing.T) {
+	for _, replicas := range []int{1, 3} {
+		t.Run(fmt.Sprintf("replicas %d", replicas), func(t *testing.T) {
+			disk := func(t *testing.T, dir string, p props, format ...string) *node {
+				mountSmallDisk(t, p["log.dirs"])
+				return startDohle(t, dir, p, format...)
+			}
+			nodes := together(t, props{"default.replication.factor": fmt.Sprint(replicas), "offsets.topic.replication.factor": fmt.Sprint(replicas),
+				"offsets.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0", "log.segment.bytes": "1048576", "log.segment.delete.delay.ms": "100"},
+				[]starter{disk, disk, disk}[:replicas]...)
+			f := filler{t: t, seeds: seeds((&troubled{nodes: nodes}).bootstrap())}
+			client := f.client(kgo.MetadataMinAge(100 * time.Millisecond))
+			defer client.Close()
+			for round := range map[bool]int{false: 2, true: 10}[long] {
+				topic, old := fmt.Sprint("bulk-", round), fmt.Sprint("old-", round)
+				must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: old, Value: make([]byte, 500_000)}).FirstErr())
+				values := make([][]byte, 400)
+				for i := range values {
+					values[i] = bytes.Repeat([]byte(rand.Text()), 2000)
+				}
+				var acked atomic.Int64
+				var others, producer, full sync.WaitGroup
+				full.Add(len(nodes))
+				taking, leave := context.WithCancel(t.Context())
+				producer.Go(func() {
+					for i, value := range values {
+						if i == 30 {
+							for _, n := range nodes {
+								others.Go(func() { takeEveryByte(taking, t, n.props["log.dirs"], sync.OnceFunc(full.Done)) })
+							}
+						}
+						if i == 200 {
+							full.Wait()
+						}
+						if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr(); err != nil {
+							t.Error(err)
+							return
+						}
+						acked.Add(1)
+					}
+				})
+				full.Wait()
+				time.Sleep(6 * time.Second) // the flusher has tried too
+				f.remove(client, old)
+				time.Sleep(2 * time.Second)
+				before := acked.Load()
+				reader := f.client(kgo.ConsumeTopics(topic))
+				f.compare(reader, topic, values[:before])
+				reader.Close()
+				leave()
+				others.Wait()
+				producer.Wait()
+				if before == int64(len(values)) {
+					t.Fatal("the disk was never full")
+				}
+				f.read(topic, values)
+				f.remove(client, topic)
+				t.Logf("round %d: %d records before the disk was full, %d after", round, before, acked.Load()-before)
+			}
+			for i, n := range nodes {
+				if d := call[*kmsg.DescribeLogDirsResponse](newRPC(t, n.node, i+1), kmsg.NewPtrDescribeLogDirsRequest()).Dirs[0]; d.ErrorCode != 0 {
+					t.Errorf("%s is offline", d.Dir)
+				}
+			}
+		})
+	}
+}
+
+// takeEveryByte fills the file system of dir, calls full, and keeps it full until ctx ends.
+func takeEveryByte(ctx context.Context, t *testing.T, dir string, full func()) {
+	defer full()
+	f, err := os.Create(filepath.Join(dir, "another-program"))
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	for chunk := make([]byte, 1<<20); ctx.Err() == nil; {
+		if _, err := f.Write(chunk); err != nil {
+			full()
+			time.Sleep(time.Millisecond)
+		}
+	}
+}
+
 // mountSmallDisk puts a file system of 128 MB where a node keeps its data.
 func mountSmallDisk(t *testing.T, dir string) {
 	t.Helper()
@@ -101,6 +191,11 @@ func (f filler) fill(client *kgo.Client, topic string) (acked [][]byte) {
 func (f filler) read(topic string, acked [][]byte) {
 	c := f.client(kgo.ConsumerGroup("reads-"+topic), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
 	defer c.Close()
+	f.compare(c, topic, acked)
+	must(f.t, c.CommitUncommittedOffsets(f.t.Context()))
+}
+
+func (f filler) compare(c *kgo.Client, topic string, acked [][]byte) {
 	for n := 0; n < len(acked); {
 		fetches := c.PollFetches(f.t.Context())
 		must(f.t, fetches.Err())
@@ -111,7 +206,6 @@ func (f filler) read(topic string, acked [][]byte) {
 			n++
 		}
 	}
-	must(f.t, c.CommitUncommittedOffsets(f.t.Context()))
 }
 
 func (f filler) remove(client *kgo.Client, topic string) {

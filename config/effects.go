@@ -109,7 +109,7 @@ var effects = map[string]string{
 	"SegmentJitterMs":                          "Most that is taken off the age by chance, so that segments do not roll together.",
 	"SegmentIndexBytes":                        "Most bytes of an index file.",
 	"IndexIntervalBytes":                       "Bytes of records between two index entries.",
-	"Preallocate":                              "New segments are given their full size on disk.",
+	"Preallocate":                              "On Linux, up to 4 MiB of disk space are taken ahead of a partition's records, so that it can be written for a while when other programs fill the disk. The size of the file stays that of its records.",
 	"RetentionBytes":                           "The oldest segments of a larger partition are deleted.",
 	"RetentionMs":                              "Segments whose newest record is older are deleted.",
 	"LocalRetentionBytes":                      "As retention.bytes, for the local part of a tiered log.",

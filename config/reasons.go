@@ -56,7 +56,6 @@ var reasons = []struct{ pattern, text string }{
 	{"log.flush.start.offset.checkpoint.interval.ms", "Log start offsets are written after each flush, at least every 5 s."},
 	{"replica.high.watermark.checkpoint.interval.ms", "High watermarks are written every 5 s."},
 	{"log.initial.task.delay.ms", "Background work begins at once; it does not slow the start."},
-	{"*preallocate", "Files grow as they are written."},
 	{"replica.socket.receive.buffer.bytes", "The system finds the size."},
 	{"server.max.startup.time.ms", "A start has no time limit; what it waits for is logged every ten seconds."},
 	{"sasl.login.refresh.*", "A token is renewed by the next connection that needs it."},

@@ -138,6 +138,7 @@ var used = map[string]bool{
 	"OffsetsTopicNumPartitions":                            true,
 	"OffsetsTopicReplicationFactor":                        true,
 	"OffsetsTopicSegmentBytes":                             true,
+	"Preallocate":                                          true,
 	"ProcessRoles":                                         true,
 	"ProducerIDExpirationCheckIntervalMs":                  true,
 	"ProducerIDExpirationMs":                               true,

@@ -187,8 +187,8 @@ func TestCorruptRecordsAreNoticedAndReadAgain(t *testing.T) {
 	}, dohletest.Topic("orders", 1), dohletest.Topic("intact", 1))
 }
 
-// Of two log directories one is full: its partitions answer KAFKA_STORAGE_ERROR, the others go on.
-func TestAFullDiskTakesItsPartitionsOffline(t *testing.T) {
+// Of two log directories one is full or fails: its partitions answer KAFKA_STORAGE_ERROR, the others go on.
+func TestAFullOrFailedDiskRefusesOnlyItsOwnPartitions(t *testing.T) {
 	for _, trouble := range []string{"full", "write", "fsync"} {
 		t.Run(trouble, func(t *testing.T) {
 			inBubble(t, func(r *rig, b *dohletest.Broker) {

@@ -28,7 +28,7 @@ var Table = []Command{
 		corruptRecords{Topic: "orders"}, (*Control).corruptRecords),
 
 	// Faults of the disk.
-	define("failDisk", "/faults/disk", "Lets the disk fail. A broker takes a log directory offline that fails, and stops when it has no other, as Apache Kafka does.",
+	define("failDisk", "/faults/disk", "Lets the disk fail. A broker takes a log directory offline that fails, and stops when it has no other, as Apache Kafka does. A disk that is only full refuses writes until the fault is removed.",
 		failDisk{Error: "full", Topic: "orders"}, (*Control).failDisk),
 	define("slowDisk", "/faults/slow-disk", "Delays every write, or every fsync, of the disk.",
 		slowDisk{DelayMs: 20}, (*Control).slowDisk),

@@ -316,7 +316,10 @@ func (l *Log) writeLocked(records []byte, first, next, maxTimestamp int64, cfg *
 		l.unsynced = max(l.unsynced, entriesChanged) // the first write may create the file
 	}
 	if err := seg.Append(records); err != nil {
-		return nil, l.fail("append to", err)
+		return nil, l.refuse("append to", err)
+	}
+	if cfg.Preallocate {
+		seg.Preallocate(limits.Bytes)
 	}
 	l.dropOldCache(before, seg.Tail().Size, cached)
 	l.queueLocked(len(records))
@@ -408,11 +411,14 @@ func (l *Log) rollLocked(base int64) (*segment.Segment, error) {
 		return nil, err
 	}
 	if err := seg.Create(); err != nil {
-		return nil, l.fail("create segment of", err)
+		return nil, l.refuse("create segment of", err)
 	}
 	l.unsynced = max(l.unsynced, entriesChanged)
 	l.producers.SetEnd(base)
 	l.snapshotLocked()
+	if l.cfg.Load().Preallocate {
+		old.Trim()
+	}
 	old.Seal()
 	l.change(func(v *view) {
 		v.segments = append(slices.Clip(v.segments), seg)

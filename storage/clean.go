@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/storage/cleaner"
 	"github.com/dohle-io/dohle/storage/segment"
@@ -237,6 +238,8 @@ func (s *Store) clean(ctx context.Context, w *cleaner.Worker, j *cleanJob) bool 
 	case errors.Is(err, cleaner.ErrAborted):
 		s.o.CleanerLog.Info().Str("partition", l.home().Partition).Msg("cleaning was aborted")
 	case l.Err() != nil: // closed, or the directory is offline, which is in the log
+	case vfs.NoSpace(err):
+		s.o.CleanerLog.Warn().Str("partition", l.home().Partition).Msg("the disk has no space to compact the log; it is tried again later")
 	case errors.As(err, new(cleaner.DiskError)):
 		_ = l.fail("clean", err)
 	default:
@@ -251,7 +254,7 @@ func (l *Log) compact(ctx context.Context, w *cleaner.Worker, j *cleanJob) (int6
 	// marker, records that replaced older committed ones would be lost with them. The recovery point must also be above
 	// the gaps that compaction leaves between segments, because above it recovery treats gaps as lost bytes.
 	marks := l.HighWatermark() // the transaction markers that determine the last stable offset lie below it
-	if err := l.Flush(marks); err != nil {
+	if err := l.flushTo(marks); err != nil {
 		return 0, err
 	}
 	if err := l.Dir().raiseRecoveryPoint(l.tp, marks); err != nil {
@@ -296,7 +299,7 @@ func (l *Log) replace(made *segment.Segment, old []*segment.Segment, cuts int64)
 	if !l.cleanable(cuts) {
 		return cleaner.ErrAborted
 	}
-	swap, err := made.Open()
+	swap, err := made.Open(l.patientFS())
 	if err != nil {
 		return l.fail("clean", err)
 	}
@@ -361,7 +364,7 @@ func (l *Log) cleanedUpTo(end, cuts int64) error {
 
 // markUncleanable excludes a log from cleaning until the broker starts again.
 func (s *Store) markUncleanable(l *Log, err error) {
-	if l.Err() != nil {
+	if l.Err() != nil || vfs.NoSpace(err) {
 		return
 	}
 	s.cleanMu.Lock()

@@ -28,11 +28,16 @@ func (d *Dir) setCleaned(tp protocol.TopicPartition, end int64) {
 // lowerCleaned lowers the checkpoint to offset, on the disk, before a truncation: records that are appended there later
 // have not been cleaned.
 func (d *Dir) lowerCleaned(tp protocol.TopicPartition, offset int64) error {
-	if end, ok := d.cleanedTo(tp); !ok || end <= offset || d.store == nil {
+	end, ok := d.cleanedTo(tp)
+	if !ok || end <= offset || d.store == nil {
 		return nil
 	}
 	d.setCleaned(tp, offset)
-	return d.writeCleaned()
+	err := d.writeCleaned()
+	if err != nil {
+		d.setCleaned(tp, end)
+	}
+	return err
 }
 
 func (d *Dir) writeCleaned() error {
@@ -54,7 +59,11 @@ func (d *Dir) writeCleanedHolding() error {
 	if !moved {
 		return nil
 	}
-	return d.write(cleanerName, list)
+	err := d.write(cleanerName, list)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.cleanedMoved = d.cleanedMoved || err != nil
+	return err
 }
 
 // loadCleaned reads the checkpoint. A damaged one is ignored: all logs are cleaned again from their start.

@@ -14,6 +14,7 @@ type LogConfig struct {
 	SegmentJitterMs    int64 // segment.jitter.ms
 	SegmentIndexBytes  int32 // segment.index.bytes
 	IndexIntervalBytes int32 // index.interval.bytes
+	Preallocate        bool  // take disk space ahead of the appends
 
 	MaxMessageBytes  int32 // max.message.bytes, of a batch as stored
 	MaxDecompressed  int   // max.decompressed.message.bytes, of one record in a compressed batch; 0: no limit

@@ -58,6 +58,8 @@ type crashRun struct {
 	in     int // the directory, by its number, that the controller has the replica in
 	before *model
 	after  *model
+
+	noSpace func() // called when an operation has found no space, before it is repeated
 }
 
 func (r *crashRun) step(change func(m *model), do func() error) error {
@@ -67,6 +69,10 @@ func (r *crashRun) step(change func(m *model), do func() error) error {
 		change(r.after)
 	}
 	err := do()
+	if vfs.NoSpace(err) {
+		r.noSpace()
+		err = do()
+	}
 	if err == nil {
 		r.before = r.after
 	}
@@ -84,7 +90,7 @@ func (r *crashRun) append(epoch int32, batch []byte) error {
 		m.ever[base] = append(slices.Clone(m.ever[base]), stored)
 		m.end = stored.NextOffset()
 	}, func() error {
-		info, err := r.l.AppendAsLeader(batch, epoch, AppendOptions{})
+		info, err := r.l.AppendAsLeader(bytes.Clone(batch), epoch, AppendOptions{})
 		if err == nil && info.FirstOffset != stored.BaseOffset() {
 			err = fmt.Errorf("appended at %d, not at %d", info.FirstOffset, stored.BaseOffset())
 		}
@@ -96,8 +102,11 @@ func (r *crashRun) flush() error {
 	return r.step(func(m *model) { m.flushed, m.deleted = m.end, nil }, r.b.store.FlushDirty)
 }
 
+// close cannot be repeated. Without space it leaves a directory that the next start recovers.
+func (r *crashRun) close() error { return unlessNoSpace(r.b.store.Close()) }
+
 func (r *crashRun) reopen() error {
-	if err := r.step(func(m *model) { m.flushed = m.end }, r.b.store.Close); err != nil {
+	if err := r.step(func(m *model) { m.flushed = m.end }, r.close); err != nil {
 		return err
 	}
 	return r.step(nil, func() error {
@@ -200,7 +209,7 @@ func (r *crashRun) operations() error {
 			return r.step(nil, func() error { r.b.store.RemoveDue(); return nil })
 		},
 		func() error { return r.step(nil, r.b.store.WriteCheckpoints) },
-		func() error { return r.step(nil, r.b.store.Close) },
+		func() error { return r.step(nil, r.close) },
 	} {
 		if err := do(); err != nil {
 			return err

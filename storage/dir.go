@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -89,6 +90,9 @@ func (d *Dir) Missing() []protocol.TopicPartition {
 
 // fail takes the directory offline. Only the first call has an effect.
 func (d *Dir) fail(err error) {
+	if vfs.NoSpace(err) { // nobody may wait for space in a directory that is offline
+		err = errors.New(err.Error())
+	}
 	if !d.err.CompareAndSwap(nil, &err) {
 		return
 	}
@@ -181,7 +185,7 @@ func (d *Dir) write(name string, list []offsetEntry) error {
 	}
 	if err := vfs.WriteFileAtomic(d.store.o.FS, path.Join(d.path, name), encodeOffsets(list), true); err != nil {
 		err = fmt.Errorf("write %s in %s: %w", name, d.path, storageErr(err))
-		d.fail(err)
+		d.refuse(err)
 		return err
 	}
 	return nil
@@ -193,6 +197,7 @@ func (d *Dir) writePointsHolding() error {
 	d.mu.Unlock()
 	list := d.snapshot(func(l *Log) (int64, bool) { return l.recoveryPoint.Load(), true })
 	if err := d.write(recoveryPointName, list); err != nil {
+		d.pointMoved()
 		return err
 	}
 	d.mu.Lock()
@@ -241,7 +246,11 @@ func (d *Dir) writeStartsHolding() error {
 	d.mu.Lock()
 	d.starts = false
 	d.mu.Unlock()
-	return d.write(logStartName, d.snapshot((*Log).checkpointedStart))
+	err := d.write(logStartName, d.snapshot((*Log).checkpointedStart))
+	if err != nil {
+		d.startMoved()
+	}
+	return err
 }
 
 func (d *Dir) writeHighWatermarksHolding() error {
@@ -252,7 +261,11 @@ func (d *Dir) writeHighWatermarksHolding() error {
 		list = append(list, offsetEntry{tp, hw})
 	}
 	d.mu.Unlock()
-	return d.write(highWatermarkName, list)
+	err := d.write(highWatermarkName, list)
+	if err != nil {
+		d.marks.Store(true)
+	}
+	return err
 }
 
 // writeAll writes all checkpoints. Afterwards none of them contains a partition that was deleted before the call.

@@ -17,6 +17,7 @@
 //	producers.go    sequences and transactions
 //	clean.go        which logs are compacted, and how compacted segments take their place
 //	move.go         move to another log directory while the log is used
+//	space.go        keep clients from filling the disk; no_space.go, go on when it is full all the same
 //	store*.go, dir.go, maintenance.go, run.go   log directories, their checkpoints and background work
 //
 // Three packages below do not depend on logs: segment (batches in one file, with its indexes), producer (the state of
@@ -45,7 +46,8 @@
 //
 // Invariants: logStart ≤ highWatermark ≤ logEnd; recoveryPoint ≤ logEnd, in memory and in the checkpoint; bytes that
 // readers see are whole batches; a refused append has changed nothing; the first failed write or fsync takes the whole
-// directory offline, and nothing is acknowledged from it again (KAFKA_STORAGE_ERROR).
+// directory offline, and nothing is acknowledged from it again (KAFKA_STORAGE_ERROR). A write that only lacks space has
+// not failed.
 //
 // Goroutines, in run.go only: Store.Run starts the flusher (real time: logs with unflushed records every 5 s or 256
 // MiB, then the checkpoints), the maintenance loop (broker time: retention, delayed deletion, expiry of producers,
@@ -57,7 +59,7 @@
 //
 // Not in this package: leadership, in-sync replicas and waiting (broker/replica); verification of transactions with
 // their coordinator (KIP-890 part 2); tiered storage; messages from before magic 2 from producers: they are read where a log
-// has them, and copied by followers; preallocation of log files (the key preallocate changes only speed).
+// has them, and copied by followers.
 //
 // Differences from Kafka: damage below the recovery point takes the log out of service instead of truncating it. A
 // partition directory that has vanished is created again only after AcceptLoss. DeleteRecords is durable when it returns. Recovery

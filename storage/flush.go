@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -19,14 +20,20 @@ type flushWork struct {
 	segments  []segment.Unflushed
 	snapshots []pendingSnapshot
 	epochs    epochs
-	meta      bool
+	meta      bool // partition.metadata is to be synced
+	noMeta    bool // and to be written before
 	names     names
 	dirExists bool
 }
 
 // Flush makes everything below offset to durable, and usually everything there is. Callers that arrive while a flush is
 // running share the next one (group commit). No fsync happens under the lock of appends.
-func (l *Log) Flush(to int64) error {
+//
+// It succeeds on a full disk too: the records are durable then, but the recovery point stays where it was.
+func (l *Log) Flush(to int64) error { return unlessNoSpace(l.flushTo(to)) }
+
+// flushTo is Flush for a caller that needs the recovery point to reach to.
+func (l *Log) flushTo(to int64) error {
 	if l.recoveryPoint.Load() >= to {
 		return nil
 	}
@@ -49,11 +56,33 @@ func (l *Log) flush(closing bool) error {
 	began := l.clocks.Real.Now()
 	w := l.collect(closing)
 	if err := l.write(&w, true); err != nil {
-		return l.fail("flush", err)
+		if vfs.NoSpace(err) {
+			l.change(func(v *view) {
+				if v.flushFirst <= w.target { // the high watermark need not wait for the recovery point
+					v.flushFirst = 0
+				}
+			})
+		}
+		return l.putBack(&w, err)
 	}
 	l.flushed(&w)
 	l.countFlush(began)
 	return nil
+}
+
+// putBack leaves the work of a flush that has failed to the next one. Call with files held.
+func (l *Log) putBack(w *flushWork, err error) error {
+	err = l.refuse("flush", err)
+	l.unwritten.Store(true)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range w.segments {
+		w.segments[i].PutBack()
+	}
+	l.pending = append(w.snapshots, l.pending...)
+	l.metaUnsynced, l.metaMissing, l.unsynced = l.metaUnsynced || w.meta, l.metaMissing || w.noMeta, max(l.unsynced, w.names)
+	l.queueLocked(0)
+	return err
 }
 
 func (e *env) countFlush(began time.Time) {
@@ -70,6 +99,7 @@ func (l *Log) flushed(w *flushWork) {
 		w.segments[i].Flushed()
 	}
 	l.writtenEpochs = w.epochs
+	l.unwritten.Store(false)
 	l.recoveryPoint.Store(w.target)
 	l.lastFlushMs.Store(l.nowMs())
 	if l.syncedCuts.Swap(w.cuts) != w.cuts {
@@ -79,9 +109,9 @@ func (l *Log) flushed(w *flushWork) {
 }
 
 // flushTogether flushes many logs of one directory with a single sync of the file system instead of several for each
-// log. It holds the files lock of every log meanwhile. With closing, the logs are left as after a clean stop. Either
-// all of them are flushed or none.
-func (d *Dir) flushTogether(logs []*Log, closing bool) error {
+// log. It holds the files lock of every log meanwhile. With closing, the logs are left as after a clean stop. A log
+// whose files find no space does not hold up the others.
+func (d *Dir) flushTogether(logs []*Log, closing bool) (refused error) {
 	work := make([]flushWork, 0, len(logs))
 	held := make([]*Log, 0, len(logs))
 	defer func() {
@@ -95,12 +125,16 @@ func (d *Dir) flushTogether(logs []*Log, closing bool) error {
 			l.files.Unlock()
 			continue
 		}
-		held = append(held, l)
 		w := l.collect(closing)
 		if err := l.write(&w, false); err != nil {
-			return l.fail("flush", err)
+			refused = l.putBack(&w, err)
+			l.files.Unlock()
+			if !d.Online() {
+				return refused
+			}
+			continue
 		}
-		work = append(work, w)
+		held, work = append(held, l), append(work, w)
 	}
 	if err := d.Err(); err != nil {
 		return storageErr(err)
@@ -115,7 +149,7 @@ func (d *Dir) flushTogether(logs []*Log, closing bool) error {
 		l.flushed(&work[i])
 	}
 	d.store.countFlush(began)
-	return nil
+	return refused
 }
 
 // collect takes over the list of what has changed since the last flush.
@@ -123,8 +157,8 @@ func (l *Log) collect(closing bool) flushWork {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := l.view.Load()
-	w := flushWork{target: v.end(), cuts: v.cuts, epochs: v.epochs, snapshots: l.pending, meta: l.metaUnsynced, names: l.unsynced, dirExists: l.dirExists}
-	l.pending, l.metaUnsynced, l.unsynced = nil, false, namesSynced
+	w := flushWork{target: v.end(), cuts: v.cuts, epochs: v.epochs, snapshots: l.pending, meta: l.metaUnsynced, noMeta: l.metaMissing, names: l.unsynced, dirExists: l.dirExists}
+	l.pending, l.metaUnsynced, l.metaMissing, l.unsynced = nil, false, false, namesSynced
 	if !l.dirExists {
 		return w
 	}
@@ -138,32 +172,44 @@ func (l *Log) collect(closing bool) flushWork {
 
 // write writes the files, and with sync makes them durable. The order allows a crash at any point: data and what
 // recovery needs first, the recovery point, which the caller updates, last. Without sync the caller syncs the file
-// system.
-func (l *Log) write(w *flushWork, sync bool) error {
+// system. It goes on after a file that finds no space, so that the records become durable all the same, and returns that error last.
+func (l *Log) write(w *flushWork, sync bool) (refused error) {
 	if !w.dirExists {
 		return nil
 	}
+	failed := func(err error) bool {
+		if vfs.NoSpace(err) {
+			refused = err
+			return false
+		}
+		return err != nil
+	}
 	for i := range w.segments {
-		if err := w.segments[i].Write(l.cfg.Load().SegmentIndexBytes, sync); err != nil {
+		if err := w.segments[i].Write(l.cfg.Load().SegmentIndexBytes, sync); failed(err) {
 			return err
 		}
 	}
 	for _, s := range w.snapshots {
 		w.names = max(w.names, entriesChanged)
-		if err := vfs.WriteFile(l.fs(), l.file(segment.Name(s.offset, snapshotSuffix)), s.bytes, sync); err != nil {
+		if err := vfs.WriteFile(l.fs(), l.file(segment.Name(s.offset, snapshotSuffix)), s.bytes, sync); failed(err) {
 			return err
 		}
 	}
-	if !slices.Equal(w.epochs, l.writtenEpochs) {
+	if !slices.Equal(w.epochs, l.writtenEpochs) || l.unwritten.Load() {
 		w.names = max(w.names, entriesChanged)
-		if err := vfs.WriteFileAtomic(l.fs(), l.file(epochCheckpointName), encodeEpochs(w.epochs), sync); err != nil {
+		if err := vfs.WriteFileAtomic(l.fs(), l.file(epochCheckpointName), encodeEpochs(w.epochs), sync); failed(err) {
+			return err
+		}
+	}
+	if w.noMeta {
+		if err := vfs.WriteFileAtomic(l.fs(), l.file(partitionMetaName), encodePartitionMeta(l.TopicID()), sync); failed(err) {
 			return err
 		}
 	}
 	if !sync {
-		return nil
+		return refused
 	}
-	if w.meta {
+	if w.meta && !w.noMeta {
 		if err := syncFile(l.fs(), l.file(partitionMetaName)); err != nil {
 			return err
 		}
@@ -174,9 +220,9 @@ func (l *Log) write(w *flushWork, sync bool) error {
 		}
 	}
 	if w.names == dirCreated {
-		return l.fs().SyncDir(path.Dir(l.home().Dir()))
+		return cmp.Or(l.fs().SyncDir(path.Dir(l.home().Dir())), refused)
 	}
-	return nil
+	return refused
 }
 
 func syncFile(fsys vfs.FS, name string) error {

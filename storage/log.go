@@ -33,7 +33,8 @@ type LogOptions struct {
 	Partition    protocol.TopicPartition
 	TopicID      protocol.UUID // zero: no partition.metadata
 	Config       LogConfig
-	MaxOpenFiles int // default 64
+	MaxOpenFiles int             // default 64
+	Stopping     <-chan struct{} // closed when no write may wait for disk space any longer
 
 	// RecoveryPoint is the offset below which everything is known to be on the disk: damage there is an error, not a
 	// torn tail.
@@ -62,6 +63,8 @@ type Log struct {
 	lastFlushMs   atomic.Int64 // broker time
 	syncedCuts    atomic.Int64 // view.cuts as of the last flush: the removal of older segments is durable
 	writtenEpochs epochs       // as leader-epoch-checkpoint has them
+	unwritten     atomic.Bool  // the last flush found no space for some files
+	startUnsaved  bool         // IncrementLogStartOffset found no space for the checkpoint
 
 	// mu is held by whatever changes which records exist. Taken after files.
 	mu           sync.Mutex
@@ -71,6 +74,7 @@ type Log struct {
 	dirExists    bool              // the directory exists
 	unsynced     names
 	metaUnsynced bool // partition.metadata is not durable
+	metaMissing  bool // there was no space for partition.metadata
 	queued       bool // the log is in the store's list of logs to flush
 
 	// publish is held while the next view is made, after mu. No I/O happens under it.
@@ -100,6 +104,7 @@ type env struct {
 	clocks       clock.Clocks
 	store        *Store       // nil for a log opened by OpenLog
 	expirationMs func() int64 // of producers; 0: none expire while loading
+	stopping     <-chan struct{}
 	flushes      latency.Histogram
 
 	randMu sync.Mutex
@@ -158,9 +163,13 @@ func (l *Log) Err() error {
 // fail takes the whole directory offline after a failed disk operation, because it is not known what the disk holds
 // then. It returns err with the operation, the partition and the directory added.
 func (l *Log) fail(op string, err error) error {
-	err = fmt.Errorf("%s %s in %s: %w", op, l.tp, l.Dir().path, storageErr(err))
+	err = l.describe(op, err)
 	l.Dir().fail(err)
 	return err
+}
+
+func (l *Log) describe(op string, err error) error {
+	return fmt.Errorf("%s %s in %s: %w", op, l.tp, l.Dir().path, storageErr(err))
 }
 
 // Partition returns the topic and partition of the log.
@@ -244,20 +253,21 @@ func (l *Log) ensureDirLocked() error {
 		return l.refuseName(err)
 	}
 	if err != nil {
-		return l.fail("create directory of", err)
+		return l.refuse("create directory of", err)
+	}
+	// No atomic rename is needed: the directory is new, and a torn file in it means that it was never flushed.
+	if id := l.TopicID(); !id.IsZero() {
+		if err := vfs.WriteFile(l.fs(), l.file(partitionMetaName), encodePartitionMeta(id), false); err != nil {
+			if vfs.NoSpace(err) && l.fs().RemoveAll(l.home().Dir()) == nil {
+				return l.refuse("write partition.metadata of", err)
+			}
+			return l.fail("write partition.metadata of", err)
+		}
+		l.metaUnsynced = true
 	}
 	l.dirExists, l.unsynced = true, dirCreated
 	l.Dir().addLog(l)
 	l.queueLocked(0)
-	// No atomic rename is needed: the directory is new, and a torn file in it means that it was never flushed.
-	id := l.TopicID()
-	if id.IsZero() {
-		return nil
-	}
-	l.metaUnsynced = true
-	if err := vfs.WriteFile(l.fs(), l.file(partitionMetaName), encodePartitionMeta(id), false); err != nil {
-		return l.fail("write partition.metadata of", err)
-	}
 	return nil
 }
 
@@ -276,7 +286,8 @@ func (l *Log) writePartitionMetaLocked() error {
 	if id.IsZero() {
 		return nil
 	}
-	if err := vfs.WriteFileAtomic(l.fs(), l.file(partitionMetaName), encodePartitionMeta(id), false); err != nil {
+	err := vfs.WriteFileAtomic(l.fs(), l.file(partitionMetaName), encodePartitionMeta(id), false)
+	if l.metaMissing = vfs.NoSpace(err); err != nil && !l.metaMissing {
 		return l.fail("write partition.metadata of", err)
 	}
 	l.metaUnsynced, l.unsynced = true, max(l.unsynced, entriesChanged)

@@ -3,6 +3,8 @@ package storage
 import (
 	"errors"
 	"slices"
+
+	"github.com/dohle-io/dohle/internal/vfs"
 )
 
 // FlushDirty flushes every log with unflushed changes and then writes the recovery points.
@@ -131,12 +133,23 @@ func (s *Store) RemoveDue() {
 			// start would report it as vanished.
 			if err = r.dir.forgetDeleted(); err == nil {
 				err = s.o.FS.RemoveAll(r.name)
+			} else if vfs.NoSpace(err) { // the space of its files is needed now
+				err = removeFilesIn(s.o.FS, r.name)
+				s.removeDirLater(r.name, r.dir, s.o.FlushInterval.Milliseconds())
 			}
 		}
 		if err != nil && !isNotExist(err) {
 			s.Logger.Warn().Err(err).Str("file", r.name).Msg("deleted file could not be removed")
 		}
 	}
+}
+
+func removeFilesIn(fsys vfs.FS, dir string) error {
+	files, err := fsys.ReadDir(dir)
+	for _, f := range files {
+		err = errors.Join(err, fsys.RemoveAll(dir+"/"+f.Name()))
+	}
+	return err
 }
 
 func (d *Dir) forgetDeleted() error {
@@ -166,7 +179,7 @@ func (s *Store) writeHighWatermarks() {
 			continue
 		}
 		d.writeMu.Lock()
-		_ = d.writeHighWatermarksHolding() // a failure takes the directory offline
+		_ = d.writeHighWatermarksHolding() // a failure is logged
 		d.writeMu.Unlock()
 	}
 }

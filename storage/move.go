@@ -318,7 +318,7 @@ func (s *Store) exchange(l, f *Log) (*Dir, error) {
 	s.randMu.Lock()
 	name := old.dir.path + "/" + renamedDirName(l.tp, s.rand, deleteDirSuffix)
 	s.randMu.Unlock()
-	if err := vfs.MoveDir(s.o.FS, old.Dir(), name); err != nil {
+	if err := vfs.MoveDir(l.patientFS(), old.Dir(), name); err != nil {
 		old.dir.fail(fmt.Errorf("move %s out of %s: %w", l.tp, old.dir.path, storageErr(err)))
 		return old.dir, nil // the log has everything it needs in its new directory
 	}
@@ -339,7 +339,7 @@ func (l *Log) dropSuffix() error {
 	for _, seg := range l.view.Load().segments {
 		seg.Close()
 	}
-	err := l.fs().Rename(l.Path(), name)
+	err := l.patientFS().Rename(l.Path(), name)
 	if errors.Is(err, vfs.ErrInUse) {
 		return nil
 	}

@@ -22,7 +22,7 @@ func OpenLog(o LogOptions) (*Log, error) {
 		o.Codecs = compress.NewCodecs()
 	}
 	o.Dir = path.Clean(o.Dir)
-	e := &env{rand: o.Rand, expirationMs: func() int64 { return 0 }}
+	e := &env{rand: o.Rand, stopping: o.Stopping, expirationMs: func() int64 { return 0 }}
 	e.init(o.FS, o.MaxOpenFiles, o.Codecs, o.Log, o.Clocks)
 	l := newLog(e, o.Partition, o.Dir, newDir(nil, path.Dir(o.Dir)), &o.Config)
 	if err := l.load(loadState{recoveryPoint: o.RecoveryPoint, logStart: o.LogStart, highWatermark: 0, clean: o.Clean}); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/storage/segment"
 )
 
@@ -28,10 +29,11 @@ func (l *Log) IncrementLogStartOffset(offset int64) error {
 	if offset > hw {
 		return fmt.Errorf("log start of %s cannot be %d, above the high watermark %d: %w", l.tp, offset, hw, kerr.OffsetOutOfRange)
 	}
-	if !moved {
+	if !moved && !l.startUnsaved {
 		return nil
 	}
-	if err := l.Dir().writeLogStarts(); err != nil {
+	err := l.Dir().writeLogStarts()
+	if l.startUnsaved = err != nil; err != nil {
 		return err
 	}
 	// Trim the epochs only after the start is durable: otherwise a crash could leave records without a leader epoch.
@@ -150,7 +152,9 @@ func (l *Log) unlistFirst(v *view, n int) (gone []*segment.Segment, start int64,
 			n--
 		} else if err := l.activateLocked(); err != nil {
 			return nil, 0, err
-		} else if _, err := l.rollLocked(v.end()); err != nil {
+		} else if _, err := l.rollLocked(v.end()); vfs.NoSpace(err) {
+			n--
+		} else if err != nil {
 			return nil, 0, err
 		}
 	}
@@ -181,6 +185,11 @@ func (l *Log) removeSegments(gone []*segment.Segment) error {
 // after the next flush has synced the directory. A missing file is no error.
 func (l *Log) removeFile(name string) error {
 	err := l.fs().Rename(name, name+segment.DeletedSuffix)
+	if vfs.NoSpace(err) { // not even for a longer name
+		if err = l.fs().Remove(name); err == nil {
+			return nil
+		}
+	}
 	switch {
 	case isNotExist(err):
 		return nil

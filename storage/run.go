@@ -37,7 +37,7 @@ func (s *Store) runFlusher(ctx context.Context) {
 		case <-timer.C():
 			timer.Reset(s.o.FlushInterval)
 		}
-		_ = s.FlushDirty() // a failure takes the directory offline and is logged
+		_ = s.FlushDirty() // a failure is logged
 		if now := s.clocks.Real.Now(); now.Sub(marks) >= s.o.CheckpointInterval {
 			marks = now
 			s.writeHighWatermarks()

@@ -10,13 +10,14 @@ import (
 )
 
 // space keeps the records of clients from filling the file system of a log directory. What the broker itself has to write needs the
-// rest: offsets, metadata, compacted segments. Where a disk is full, nothing works any more and the directory is taken offline.
+// rest: offsets, metadata, compacted segments. no_space.go says what happens when other programs take that too.
 type space struct {
 	granted atomic.Int64 // bytes that may be written before the file system is looked at again
 	full    atomic.Bool
 
-	mu     sync.Mutex // held while looking
-	looked time.Time
+	mu      sync.Mutex // held while looking
+	looked  time.Time
+	refused time.Time // when a write last found no space
 }
 
 const (
@@ -67,7 +68,7 @@ func (d *Dir) look(anyway bool) {
 	switch {
 	case free <= enough && !full:
 		d.store.Logger.Error().Str("dir", d.path).Int64("free", free).Int64("reserved", reserve).
-			Msg("the disk is nearly full: clients can read and commit offsets, but not write records, until there is space")
+			Msg("the disk is nearly full: clients can read, but not write records, until there is space")
 	case free > enough && full:
 		d.store.Logger.Info().Str("dir", d.path).Int64("free", free).Msg("there is space on the disk again: clients can write records")
 	}
@@ -75,11 +76,14 @@ func (d *Dir) look(anyway bool) {
 	s.full.Store(free <= enough)
 }
 
-// Full reports whether clients cannot write into the directory, because its file system has no more space than is reserved.
+// Full reports whether clients cannot write into the directory, because its file system has no more space than is reserved, or has just
+// refused a write.
 func (d *Dir) Full() bool {
 	if d.store == nil || d.store.o.Reserve == nil || !d.Online() {
 		return false
 	}
 	d.look(true)
-	return d.space.full.Load()
+	d.space.mu.Lock()
+	defer d.space.mu.Unlock()
+	return d.space.full.Load() || d.space.looked.Sub(d.space.refused) < refusalLasts
 }

@@ -49,6 +49,8 @@ type Options struct {
 	// It is called now and then. nil: they may take all.
 	Reserve func() int64
 
+	Stopping <-chan struct{} // closed when no write may wait for disk space any longer
+
 	Cleaner func() cleaner.Config // asked again after Reconfigured; nil: nothing is compacted
 }
 
@@ -267,9 +269,12 @@ func (s *Store) AcceptLoss(tp protocol.TopicPartition) error {
 			delete(d.cleaned, tp)
 			d.cleanedMoved = true
 		}
+		if missing {
+			d.deleted[tp] = true // without space now, beforeCreate writes the checkpoints
+		}
 		d.mu.Unlock()
 		if missing {
-			return d.writeAll()
+			return unlessNoSpace(d.writeAll())
 		}
 	}
 	return nil
@@ -327,7 +332,7 @@ func (s *Store) removeFrom(list map[protocol.TopicPartition]*Log, tp protocol.To
 	l.closeFiles(errClosed)
 	// On Windows the files move one by one if somebody reads them. partition.metadata is the last, so that a start after a crash
 	// knows whose files are left.
-	if err := vfs.MoveDir(s.o.FS, l.home().Dir(), name); err != nil {
+	if err := vfs.MoveDir(l.patientFS(), l.home().Dir(), name); err != nil {
 		return l.fail("delete", err)
 	}
 	l.home().SetDir(name)
@@ -418,6 +423,7 @@ func (s *Store) Close() error {
 	}
 	errs = append(errs, s.flushAll(changed, true)...)
 	for _, l := range s.AllAndFutures() {
+		bad[l.Dir()] = bad[l.Dir()] || l.unwritten.Load()
 		l.closeFiles(errClosed)
 	}
 	for _, d := range s.dirs {

@@ -25,7 +25,7 @@ func Open(o Options) (_ *Store, err error) {
 		logs: map[protocol.TopicPartition]*Log{}, futures: map[protocol.TopicPartition]*Log{}, configs: map[LogConfig]*LogConfig{},
 		cleaning: map[*Log]bool{}, uncleanable: map[*Log]error{}}
 	s.cleanEnded = sync.NewCond(&s.cleanMu)
-	s.store, s.rand = s, o.Rand
+	s.store, s.rand, s.stopping = s, o.Rand, o.Stopping
 	s.expirationMs = func() int64 { return o.ProducerExpiration().Milliseconds() }
 	s.init(o.FS, o.MaxOpenFiles, o.Codecs, o.Log, o.Clocks)
 	defer func() {

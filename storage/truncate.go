@@ -23,7 +23,7 @@ func (l *Log) TruncateTo(offset int64) error {
 		return err
 	}
 	v := l.view.Load()
-	start := v.start
+	start, point := v.start, l.RecoveryPoint()
 	// The recovery point on the disk must not be above the end at any moment: recovery would take the cut for damage.
 	// It cannot rise meanwhile, files is held; the lock of appends is not, because this is an fsync.
 	end, err := v.endBelow(offset)
@@ -31,10 +31,10 @@ func (l *Log) TruncateTo(offset int64) error {
 		return l.fail("truncate", err)
 	}
 	if err := l.lowerRecoveryPoint(end); err != nil {
-		return err
+		return l.notTruncated(point, err)
 	}
 	if err := l.Dir().lowerCleaned(l.tp, end); err != nil {
-		return err
+		return l.notTruncated(point, err)
 	}
 	l.mu.Lock()
 	below := v.segments[0].Base() > offset
@@ -52,10 +52,20 @@ func (l *Log) TruncateTo(offset int64) error {
 	}
 	// Lower the start in the checkpoint as soon as the truncation is durable: it would hide the records that are
 	// appended next.
-	if err := l.flush(false); err != nil {
+	if err := unlessNoSpace(l.flush(false)); err != nil {
 		return err
 	}
-	return l.Dir().writeLogStarts()
+	if err := l.waitForSpace(l.Dir().writeLogStarts); err != nil {
+		return l.fail("truncate", err)
+	}
+	return nil
+}
+
+// notTruncated restores the recovery point of a log whose truncation could not begin, and returns err.
+func (l *Log) notTruncated(point int64, err error) error {
+	l.recoveryPoint.Store(point)
+	l.Dir().pointMoved()
+	return err
 }
 
 // endBelow is where the log ends once it is truncated to offset: below it, where offset lies in a batch.
@@ -134,16 +144,22 @@ func (l *Log) restartAt(offset int64) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
+	if offset > 0 { // now, while a lack of space can still refuse the truncation
+		if err := l.createDir(); err != nil {
+			return err
+		}
+	}
+	point := l.RecoveryPoint()
 	if err := l.lowerRecoveryPoint(0); err != nil {
-		return err
+		return l.notTruncated(point, err)
 	}
 	if err := l.Dir().lowerCleaned(l.tp, offset); err != nil {
-		return err
+		return l.notTruncated(point, err)
 	}
 	// Write the new start first: whatever a crash leaves of the old records from here on, the next start removes them,
 	// because they end below the log start.
 	if err := l.Dir().writeLogStart(l.tp, offset); err != nil {
-		return err
+		return l.notTruncated(point, err)
 	}
 	l.mu.Lock()
 	err := l.Err()
@@ -156,9 +172,9 @@ func (l *Log) restartAt(offset int64) error {
 		return err
 	}
 	if err := l.flush(false); err != nil { // makes the truncation durable
-		return err
+		return unlessNoSpace(err)
 	}
-	return l.Dir().writeLogStarts()
+	return unlessNoSpace(l.Dir().writeLogStarts())
 }
 
 // restartLocked replaces all segments by an empty one at offset. The recovery point in the checkpoint must be 0, so
@@ -193,7 +209,7 @@ func (l *Log) restartLocked(offset int64) error {
 	if err := l.removeSegments(old); err != nil {
 		return err
 	}
-	if err := seg.Create(); err != nil {
+	if err := l.waitForSpace(seg.Create); err != nil {
 		return l.fail("truncate", err)
 	}
 	return nil

@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage"
 )
@@ -28,6 +31,9 @@ func NewCoordinatorLog(p *Partition, leaderEpoch int32, wake *Wake, moved func()
 func (l *CoordinatorLog) Append(records []byte, o coordinator.AppendOptions) (base, flushTo int64, err error) {
 	a, flushTo, err := l.p.appendLocked(records, AcksAll, l.epoch, storage.AppendOptions{Origin: record.Coordinator,
 		Verify: o.Verify, Guard: o.Guard, TransactionVersion: o.TransactionVersion})
+	if vfs.NoSpace(err) { // the log is unchanged, as when replicas are missing: the coordinator keeps its state, and the client tries again
+		return 0, 0, fmt.Errorf("the disk of %s is full: %w", l.p.tp, kerr.NotEnoughReplicas)
+	}
 	if err != nil {
 		return 0, 0, err
 	}

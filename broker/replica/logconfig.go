@@ -21,6 +21,7 @@ func LogConfig(v config.View) storage.LogConfig {
 		SegmentJitterMs:    millis(config.SegmentJitterMs.Get(v)),
 		SegmentIndexBytes:  bounded32(config.SegmentIndexBytes.Get(v)),
 		IndexIntervalBytes: bounded32(config.IndexIntervalBytes.Get(v)),
+		Preallocate:        config.Preallocate.Get(v),
 		MaxMessageBytes:    bounded32(config.MaxMessageBytes.Get(v)),
 		MaxDecompressed:    int(config.MaxDecompressedMessageBytes.Get(v)),
 		Compression:        target(v),

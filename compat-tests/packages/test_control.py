@@ -161,7 +161,7 @@ def test_a_consumer_notices_corrupt_records(kafka):
 def test_partitions_on_a_failed_disk_are_offline(tmp_path):
     configs = {"log.dirs": f"{tmp_path}/a,{tmp_path}/b", "metadata.log.dir": f"{tmp_path}/m"}
     with Broker(topics=["orders", "others"], configs=configs) as kafka:
-        kafka.control.fail_disk(error="full", topic="orders")
+        kafka.control.fail_disk(error="write", topic="orders")
         with KafkaProducer(bootstrap_servers=kafka.bootstrap_servers, delivery_timeout_ms=1000, request_timeout_ms=500) as producer:
             with pytest.raises(KafkaError):
                 producer.send("orders", b"one").get(10)

@@ -80,6 +80,12 @@ func settled(r role) bool {
 	return false
 }
 
+// announcement is the last settled role that was logged. A follower returns to it after each election that finds no majority.
+type announcement struct {
+	epoch int32
+	role  string
+}
+
 // timeout is the deadline of a role.
 type timeout struct{ deadline time.Time }
 
@@ -103,6 +109,9 @@ type Core struct {
 
 	discovered []Address // asked besides cfg.Bootstrap
 
+	announced announcement
+	failing   map[int32]bool // nodes whose failure was logged, until they answer
+
 	links    links
 	parked   []parkedFetch
 	stopping bool
@@ -114,7 +123,7 @@ type Core struct {
 // NewCore returns a Core with the state that was read from the disk. The first Step starts it.
 func NewCore(cfg Config, stored Stored, rng *rand.Rand) *Core {
 	cfg.Timeouts = cfg.Timeouts.withDefaults()
-	c := &Core{cfg: cfg, rng: rng, state: stored.State, log: stored.Log, hw: -1}
+	c := &Core{cfg: cfg, rng: rng, state: stored.State, log: stored.Log, hw: -1, failing: map[int32]bool{}}
 	c.history.static = NewVoterSet(cfg.Static)
 	for _, m := range stored.Membership {
 		c.history.add(m)
@@ -266,7 +275,10 @@ func (c *Core) become(r role) {
 			now += fmt.Sprintf(" of node %d", c.state.LeaderID)
 		}
 		text := fmt.Sprintf("%s -> %s in epoch %d", old, now, c.state.Epoch)
-		c.out.Log = append(c.out.Log, Line{text, !settled(r)})
+		c.out.Log = append(c.out.Log, Line{text, !settled(r) || c.announced == announcement{c.state.Epoch, now}})
+		if settled(r) {
+			c.announced = announcement{c.state.Epoch, now}
+		}
 	}
 	if _, leads := r.(*leader); !leads {
 		c.refuseParked()

@@ -62,11 +62,12 @@ func openDisk(o *Options) (*disk, Stored, error) {
 	}
 	cfg := storage.DefaultLogConfig()
 	cfg.SegmentBytes, cfg.SegmentMs = o.Limits.SegmentBytes, o.Limits.SegmentAge.Milliseconds()
+	cfg.Preallocate = true // the cluster goes on when other programs fill the disk, and topics can be deleted
 	cfg.MaxMessageBytes = MaxBatchBytes
 	cfg.RetentionMs, cfg.RetentionBytes = -1, -1
 	cfg.FileDeleteDelayMs = o.Limits.DeleteDelay.Milliseconds()
 	d.log, err = storage.OpenLog(storage.LogOptions{FS: o.FS, Clocks: o.Clocks, Log: o.Log, Codecs: o.Codecs, Dir: d.dir,
-		Partition: protocol.TopicPartition{Topic: TopicName, Partition: Partition}, TopicID: TopicID, Config: cfg, RecoveryPoint: d.point})
+		Partition: protocol.TopicPartition{Topic: TopicName, Partition: Partition}, TopicID: TopicID, Config: cfg, RecoveryPoint: d.point, Stopping: o.Stopping})
 	if err != nil {
 		return nil, st, fmt.Errorf("metadata log %s: %w", d.dir, err)
 	}
@@ -240,7 +241,7 @@ func (d *disk) setSnapshots(ids []SnapshotID) {
 }
 
 // apply executes one write of the Core. It is durable on return, except for AppendBatches, which is followed by
-// SyncLog.
+// SyncLog. A write that has found no space can be repeated.
 func (d *disk) apply(w Write) error {
 	switch w.Kind {
 	case SaveState:
@@ -279,7 +280,7 @@ func (d *disk) syncTo(end int64) error {
 	if err := d.log.Flush(end); err != nil || d.sincePoint < pointEvery {
 		return err
 	}
-	return d.raisePoint(end)
+	return d.raisePoint()
 }
 
 func (d *disk) writeChunk(w Write) error {
@@ -309,7 +310,12 @@ func (d *disk) install(id SnapshotID) error {
 	if d.part != nil {
 		f := d.part
 		d.part = nil
-		if err := commitPart(d.fs, d.dir, id, f); err != nil {
+		if err := closePart(id, f); err != nil {
+			return err
+		}
+	}
+	if _, err := d.fs.Stat(d.snapshotName(id, snapshotEnding)); err != nil {
+		if err := renamePart(d.fs, d.dir, id); err != nil {
 			return err
 		}
 	}
@@ -362,5 +368,8 @@ func (d *disk) close() error {
 	if err := d.log.Flush(end); err != nil {
 		return errors.Join(err, d.log.Close())
 	}
-	return errors.Join(d.log.Close(), d.raisePoint(end))
+	if err := d.log.Close(); err != nil && !vfs.NoSpace(err) { // every start rebuilds what is missing then
+		return err
+	}
+	return d.raisePoint()
 }

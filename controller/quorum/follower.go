@@ -1,6 +1,9 @@
 package quorum
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // follower fetches from a known leader. If no fetch succeeds within the fetch timeout, a voter becomes prospective; an
 // observer keeps trying and also asks the bootstrap servers for the leader.
@@ -71,7 +74,7 @@ func (f *follower) resetFetchTimeout(c *Core) {
 // timeout stays.
 func (f *follower) leaderEnded(c *Core) {
 	if soon := c.now.Add(time.Duration(c.rng.Int64N(int64(c.cfg.Timeouts.Election/10) + 1))); (f.fetched || f.ended) && soon.Before(f.deadline) {
-		c.logf("leader %d refuses connections", c.state.LeaderID)
+		c.out.Log = append(c.out.Log, Line{Text: fmt.Sprintf("leader %d refuses connections", c.state.LeaderID), Detail: f.ended})
 		f.deadline, f.ended = soon, true
 	}
 }

@@ -22,7 +22,6 @@ type link struct {
 	busy     bool
 	sent     time.Time
 	failedAt time.Time // zero: no back-off
-	told     bool      // a failure was logged and no request has succeeded since
 }
 
 // pending is one request in flight. It belongs to the role and epoch that sent it, since become resets all links.
@@ -178,11 +177,11 @@ func (c *Core) logFailure(x *link, ev Response) {
 		err = kerr.ErrorForCode(topLevelCode(ev.Resp))
 	}
 	if err == nil {
-		x.told = false
+		delete(c.failing, x.node)
 	} else if x.req.Key() == int16(kmsg.EndQuorumEpoch) { // the other node may be stopping, too
 		c.detailf("%s: EndQuorumEpoch failed: %v", c.nameOf(x.node), err)
-	} else if !x.told {
-		x.told = true
+	} else if !c.failing[x.node] {
+		c.failing[x.node] = true
 		c.logf("%s: %s failed: %v", c.nameOf(x.node), protocol.NameOf(x.req.Key()), err)
 	}
 }

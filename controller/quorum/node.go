@@ -29,6 +29,8 @@ type Node struct {
 	shown   atomic.Pointer[view]
 	members atomic.Pointer[membership]
 
+	leaderless, diskFull atomic.Bool // see Trouble
+
 	begun      atomic.Bool
 	snapshotMu sync.Mutex // one WriteSnapshot at a time
 }
@@ -141,7 +143,9 @@ func (n *Node) Handle(ctx context.Context, req kmsg.Request) (kmsg.Response, err
 			return nil, errStopped
 		}
 	case <-ctx.Done():
-		n.inbox.put(&op{kind: opCancel, cancels: o})
+		if !n.inbox.withdraw(o) {
+			n.inbox.put(&op{kind: opCancel, cancels: o})
+		}
 		return nil, ctx.Err()
 	}
 }

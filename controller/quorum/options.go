@@ -86,6 +86,8 @@ type Options struct {
 	Timeouts  Timeouts
 	Limits    Limits
 	Transport Transport
+
+	Stopping <-chan struct{} // closed when no write may wait for disk space any longer
 }
 
 const day = 24 * time.Hour

@@ -38,13 +38,17 @@ func (d *disk) loadRecoveryPoint() (int64, error) {
 	return offset, nil
 }
 
-// raisePoint records that everything below offset is fsynced.
-func (d *disk) raisePoint(offset int64) error {
+// raisePoint records how far the log is fsynced, if there is space for that.
+func (d *disk) raisePoint() error {
+	offset := d.log.RecoveryPoint()
 	if offset <= d.point {
 		return nil
 	}
-	d.point, d.sincePoint = offset, 0
-	return d.writePoint(false)
+	d.sincePoint = 0
+	if err := d.writePoint(offset, false); !vfs.NoSpace(err) {
+		return err
+	}
+	return nil
 }
 
 // lowerPoint must be called before the log is truncated, because the recovery point must never be above the log end.
@@ -52,10 +56,13 @@ func (d *disk) lowerPoint(offset int64) error {
 	if offset >= d.point {
 		return nil
 	}
-	d.point = offset
-	return d.writePoint(true)
+	return d.writePoint(offset, true)
 }
 
-func (d *disk) writePoint(sync bool) error {
-	return vfs.WriteFileAtomic(d.fs, d.recoveryPointName(), fmt.Appendf(nil, "0\n1\n%s %d %d\n", TopicName, Partition, d.point), sync)
+func (d *disk) writePoint(offset int64, sync bool) error {
+	err := vfs.WriteFileAtomic(d.fs, d.recoveryPointName(), fmt.Appendf(nil, "0\n1\n%s %d %d\n", TopicName, Partition, offset), sync)
+	if err == nil {
+		d.point = offset
+	}
+	return err
 }

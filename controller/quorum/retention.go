@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"time"
+
+	"github.com/dohle-io/dohle/internal/vfs"
 )
 
 // cleanEvery is the interval of retention checks.
@@ -53,7 +55,11 @@ func (d *disk) clean(l Limits, nowMs int64) (changed bool, remove []string, err 
 	}
 	for _, id := range ids[:first] {
 		gone := d.snapshotName(id, deletedEnding)
-		if err := d.fs.Rename(d.snapshotName(id, snapshotEnding), gone); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := d.fs.Rename(d.snapshotName(id, snapshotEnding), gone)
+		if vfs.NoSpace(err) { // not even for a longer name
+			err = d.fs.Remove(d.snapshotName(id, snapshotEnding))
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, nil, err
 		}
 		remove = append(remove, gone)

@@ -92,6 +92,7 @@ type loop struct {
 	left    []*op // ops that were taken from the inbox but not handled because the loop failed
 	cleanAt time.Time
 	removes []removal
+	contact contact
 }
 
 type removal struct {
@@ -217,9 +218,10 @@ func (l *loop) stepProposals(ps []Proposal) ([]Proposed, error) { return l.carry
 // carry calls Core.Step and executes its output: first the writes, then the messages.
 func (l *loop) carry(ev Event) (proposed []Proposed, err error) {
 	out := l.core.Step(l.now(), ev)
+	l.watchContact()
 	for _, line := range out.Log {
 		level := zerolog.InfoLevel
-		if line.Detail || l.core.isOnlyVoter() { // its elections with itself are of no interest
+		if line.Detail || l.core.isOnlyVoter() || l.leaderless.Load() { // elections with itself, or without a majority, are of no interest
 			level = zerolog.DebugLevel
 		}
 		l.o.Log.WithLevel(level).Int32("node", l.o.NodeID).Msg(line.Text)
@@ -227,7 +229,7 @@ func (l *loop) carry(ev Event) (proposed []Proposed, err error) {
 	if len(out.Writes) > 0 {
 		began := l.now()
 		for _, w := range out.Writes {
-			if err := l.disk.apply(w); err != nil {
+			if err := l.write(w); err != nil {
 				return nil, fmt.Errorf("metadata log: %w", err)
 			}
 		}

@@ -102,7 +102,13 @@ func (w *snapshotWriter) finish() error {
 		w.abandon()
 		return err
 	}
-	return commitPart(w.fs, w.dir, w.id, w.file)
+	if err = closePart(w.id, w.file); err == nil {
+		err = renamePart(w.fs, w.dir, w.id)
+	}
+	if err != nil {
+		_ = w.fs.Remove(w.partName())
+	}
+	return err
 }
 
 // abandon deletes the incomplete file.
@@ -111,16 +117,18 @@ func (w *snapshotWriter) abandon() {
 	_ = w.fs.Remove(w.partName())
 }
 
-// commitPart fsyncs a complete .part file, closes and renames it.
-func commitPart(fsys vfs.FS, dir string, id SnapshotID, f vfs.File) error {
-	err := f.Sync()
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
+// closePart fsyncs and closes a complete .part file.
+func closePart(id SnapshotID, f vfs.File) error {
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return fmt.Errorf("snapshot %s: %w", id, err)
 	}
+	return nil
+}
+
+// renamePart gives a .part file its final name, durably.
+func renamePart(fsys vfs.FS, dir string, id SnapshotID) error {
 	name := path.Join(dir, id.String())
-	if err == nil {
-		err = fsys.Rename(name+partEnding, name+snapshotEnding)
-	}
+	err := fsys.Rename(name+partEnding, name+snapshotEnding)
 	if err == nil {
 		err = fsys.SyncDir(dir)
 	}

@@ -175,6 +175,9 @@ func (f *Fault) decide(kind Kind, name string) (short bool, waits []func(), err 
 		if r.Wait != nil {
 			waits = append(waits, r.Wait)
 		}
+		if r.Err != nil && kind&(KindSync|KindSyncDir) != 0 {
+			return false, waits, pathErr("sync", name, r.Err)
+		}
 		if r.Err != nil {
 			return r.Short, waits, pathErr("fault", name, r.Err)
 		}

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -89,6 +91,18 @@ var ErrLocked = errors.New("locked by another process")
 
 // ErrInUse is returned when an open file prevents a rename.
 var ErrInUse = errors.New("in use")
+
+// NoSpace reports whether an operation was refused because the disk or the user's quota is full, and can be repeated. That is never so for
+// an fsync or a close: bytes that were accepted earlier may be lost then.
+func NoSpace(err error) bool {
+	if err == nil {
+		return false
+	}
+	if e, ok := errors.AsType[*fs.PathError](err); ok && (strings.Contains(e.Op, "sync") || e.Op == "close") {
+		return false
+	}
+	return slices.ContainsFunc(noSpace, func(full error) bool { return errors.Is(err, full) })
+}
 
 // MoveDir gives a directory without subdirectories another name, also while files in it are open. Where a rename cannot do
 // that, it moves the files one by one, in the order of their names: a crash may then leave some of them in each directory.
@@ -207,6 +221,7 @@ func WriteFile(fsys FS, name string, data []byte, sync bool) error {
 func WriteFileAtomic(fsys FS, name string, data []byte, sync bool) error {
 	temp := name + ".tmp"
 	if err := WriteFile(fsys, temp, data, sync); err != nil {
+		_ = fsys.Remove(temp) // it would only take space
 		return err
 	}
 	if err := fsys.Rename(temp, name); err != nil {
@@ -237,4 +252,13 @@ func DropCache(f File, off, n int64) {
 	if c, ok := f.(pageCache); ok {
 		c.dropCache(off, n)
 	}
+}
+
+// Allocate takes the disk space for bytes [off, off+n) of f in advance, without changing its size. Truncate gives back what lies beyond the
+// new size. It works on Linux only.
+func Allocate(f File, off, n int64) error {
+	if a, ok := f.(interface{ allocate(off, n int64) error }); ok {
+		return a.allocate(off, n)
+	}
+	return errors.ErrUnsupported
 }

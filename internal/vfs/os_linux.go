@@ -61,6 +61,14 @@ func (f *osFile) writeOut(off, n int64) {
 
 func (f *osFile) dropCache(off, n int64) { _ = unix.Fadvise(f.fd, off, n, unix.FADV_DONTNEED) }
 
+func (f *osFile) allocate(off, n int64) error {
+	for {
+		if err := unix.Fallocate(f.fd, unix.FALLOC_FL_KEEP_SIZE, off, n); err != unix.EINTR {
+			return err
+		}
+	}
+}
+
 func (osFS) Usage(dir string) (total, free int64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {

@@ -5,7 +5,10 @@ package vfs
 import (
 	"io/fs"
 	"os"
+	"syscall"
 )
+
+var noSpace = []error{syscall.ENOSPC, syscall.EDQUOT}
 
 func openFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 	return os.OpenFile(name, flag, perm)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"golang.org/x/sys/windows"
 )
@@ -21,6 +22,8 @@ import (
 //   - A file that Lock has locked cannot be renamed or removed, and neither can its directory.
 //   - Names that differ only in upper and lower case are the same. Names such as NUL, and names that end with a dot or
 //     a space, cannot be used.
+
+var noSpace = []error{syscall.ENOSPC, windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED}
 
 // openFile is os.OpenFile for files, with FILE_SHARE_DELETE.
 func openFile(name string, flag int, _ fs.FileMode) (*os.File, error) {

@@ -1,6 +1,9 @@
 package segment
 
 import (
+	"cmp"
+	"errors"
+
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol/record"
 )
@@ -9,7 +12,8 @@ import (
 const WriteOutStep = 8 << 20
 
 // Append writes whole batches at the end of the segment and indexes them. Only the log's writer calls it; readers see
-// the records once the log has published Tail. On an error nothing counts as written.
+// the records once the log has published Tail. On an error nothing counts as written; if the disk is full (vfs.NoSpace), the
+// file is as it was.
 func (seg *Segment) Append(records []byte) error {
 	f, err := seg.home.Files.acquire(&seg.file, seg.logName, true)
 	if err != nil {
@@ -20,11 +24,14 @@ func (seg *Segment) Append(records []byte) error {
 	if pos == 0 {
 		seg.created = seg.home.NowMs()
 	}
+	seg.unsynced = true
 	if _, err := f.WriteAt(records, pos); err != nil {
+		if vfs.NoSpace(err) {
+			return cmp.Or(seg.cutAtTail(f), err)
+		}
 		return err
 	}
 	writeOutBehind(f, pos, pos+int64(len(records)))
-	seg.unsynced = true
 	interval := int(seg.home.IndexInterval.Load())
 	seg.mu.Lock()
 	defer seg.mu.Unlock()
@@ -41,6 +48,43 @@ func (seg *Segment) Append(records []byte) error {
 	}
 	seg.tail.Size = pos
 	return nil
+}
+
+// cutAtTail removes what the file has after the last whole batch. Its error is never vfs.NoSpace: the log cannot go on with such a file.
+func (seg *Segment) cutAtTail(f vfs.File) error {
+	seg.allocated = 0
+	err := f.Truncate(seg.tail.Size)
+	if vfs.NoSpace(err) {
+		return errors.New(err.Error())
+	}
+	return err
+}
+
+// allocateAhead is how much disk space Preallocate takes. It takes more when half of it is used.
+const allocateAhead = 4 << 20
+
+// Preallocate takes disk space for the next appends, up to a file size of limit, as far as that is possible. Only the log's writer calls it.
+func (seg *Segment) Preallocate(limit int64) {
+	size := seg.tail.Size
+	if seg.allocated >= min(size+allocateAhead/2, limit) {
+		return
+	}
+	f, err := seg.acquire()
+	if err != nil {
+		return // the next use of the file reports the error
+	}
+	defer seg.release()
+	if end := min(size+allocateAhead, limit); !vfs.NoSpace(vfs.Allocate(f, size, end-size)) {
+		seg.allocated = end
+	}
+}
+
+// Trim gives back the disk space that Preallocate has taken and no batch has used.
+func (seg *Segment) Trim() {
+	if f, err := seg.acquire(); err == nil {
+		_ = seg.cutAtTail(f) // otherwise the space is free when the segment is deleted
+		seg.release()
+	}
 }
 
 // writeOutBehind starts to write bytes to the disk one to two steps after they were appended, so that neither a flush

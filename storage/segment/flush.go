@@ -91,6 +91,21 @@ func (w *Unflushed) Write(indexBytes int32, sync bool) error {
 	return nil
 }
 
+// PutBack undoes Collect after a Write that found no space: the next flush writes the same again. Only the log's writer may call it.
+func (w *Unflushed) PutBack() {
+	seg := w.seg
+	seg.mu.Lock()
+	defer seg.mu.Unlock()
+	seg.unsynced = true
+	if x := seg.idx; x != nil && w.inMemory {
+		x.written, x.writtenTimes = min(x.written, w.offsetsAt), min(x.writtenTimes, w.timesAt)
+		x.sized = x.sized && !w.preallocate
+	}
+	if len(w.txns) > 0 || w.txnCut {
+		seg.txns.written, seg.txns.cut = w.txnsAt/abortedSize, true
+	}
+}
+
 // Flushed tells the segment that what Write wrote is durable. A sealed segment whose index files are complete then
 // frees its indexes in memory and reads the files.
 func (w *Unflushed) Flushed() {

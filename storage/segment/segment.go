@@ -59,11 +59,12 @@ type Segment struct {
 	cut atomic.Bool
 
 	// Only the log's writer changes these. Once the segment is sealed, tail does not change.
-	tail     Extent
-	created  int64 // broker time in ms when the first byte was written or the log was opened
-	jitter   int64 // ms by which it rolls early
-	unsynced bool  // has bytes or index entries that no flush has collected
-	ready    bool  // Activate has succeeded: from now on only Append changes idx and firstTime
+	tail      Extent
+	created   int64 // broker time in ms when the first byte was written or the log was opened
+	allocated int64 // file position up to which Preallocate has taken disk space
+	jitter    int64 // ms by which it rolls early
+	unsynced  bool  // has bytes or index entries that no flush has collected
+	ready     bool  // Activate has succeeded: from now on only Append changes idx and firstTime
 
 	// mu is held for memory operations only, except while a transaction index is loaded.
 	mu           sync.RWMutex
@@ -130,7 +131,7 @@ func (seg *Segment) Create() error {
 	}
 	defer seg.release()
 	seg.unsynced = true
-	return f.Truncate(0)
+	return seg.cutAtTail(f)
 }
 
 // View is a segment up to the end that the log has published. It doesn't change while the segment grows.

@@ -115,13 +115,14 @@ func (w *Writer) Remove() {
 // Swap renames the files of a compacted segment to their final names. A start after a crash undoes or completes it, so
 // that either the old segments or the new one are found.
 type Swap struct {
+	fs  vfs.FS
 	seg *Segment
 }
 
-// Open keeps the segment's file open from now on, so that it can be read while it is renamed.
-func (seg *Segment) Open() (Swap, error) {
+// Open keeps the segment's file open from now on, so that it can be read while fsys renames it.
+func (seg *Segment) Open(fsys vfs.FS) (Swap, error) {
 	_, err := seg.home.Files.acquire(&seg.file, func() string { return seg.path(LogSuffix + CleanedSuffix) }, false)
-	return Swap{seg}, err
+	return Swap{fsys, seg}, err
 }
 
 // Commit renames the files to .swap; from then on a start completes the swap. The old segments are removed after it.
@@ -143,7 +144,7 @@ func (s Swap) Close() { s.seg.release() }
 
 func (s Swap) rename(from, to string) error {
 	for _, suffix := range swapOrder {
-		err := s.seg.home.Files.fs.Rename(s.seg.path(suffix+from), s.seg.path(suffix+to))
+		err := s.fs.Rename(s.seg.path(suffix+from), s.seg.path(suffix+to))
 		if err != nil && !(suffix == TxnIndexSuffix && isNotExist(err)) {
 			return err
 		}

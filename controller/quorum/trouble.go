@@ -1,0 +1,81 @@
+package quorum
+
+import (
+	"errors"
+	"time"
+
+	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/storage"
+)
+
+// WithoutController tells an operator what works and what does not while a cluster has no active controller.
+const WithoutController = "Partitions whose leader runs can be read, and written while their in-sync replicas run. " +
+	"No partition gets a new leader or ISR, no topic can be created or changed, and new idempotent or transactional producers may not start."
+
+var (
+	errLeaderless = errors.New("no active controller answers: most controllers are down, or this node cannot reach them")
+	errDiskFull   = errors.New("the metadata log waits for space on its disk")
+)
+
+// Trouble returns why this node's metadata stands still, nil if it does not. An election of the usual length is no trouble.
+func (n *Node) Trouble() error {
+	switch {
+	case n.diskFull.Load():
+		return errDiskFull
+	case n.leaderless.Load():
+		return errLeaderless
+	}
+	return nil
+}
+
+// inContact reports whether this node leads a majority, or gets answers from a leader.
+func (c *Core) inContact() bool {
+	switch r := c.role.(type) {
+	case *leader:
+		return c.hw > r.epochStart
+	case *follower:
+		return r.fetched && !r.ended && c.now.Before(r.deadline)
+	}
+	return false
+}
+
+// contact is what the loop remembers of Core.inContact.
+type contact struct {
+	had  bool      // since the start; a start that waits says so itself
+	lost time.Time // zero while there is contact
+}
+
+// watchContact logs one line when there has been no leader for longer than two elections take, and one when there is a leader again.
+func (l *loop) watchContact() {
+	c, now := &l.contact, l.core.now
+	switch {
+	case l.core.inContact():
+		if l.leaderless.Swap(false) {
+			l.o.Log.Warn().Int32("leader", l.core.state.LeaderID).Stringer("after", now.Sub(c.lost).Round(time.Second)).
+				Msg("the cluster has an active controller again")
+		}
+		*c = contact{had: true}
+	case !c.had || l.core.stopping:
+	case c.lost.IsZero():
+		c.lost = now
+	case now.Sub(c.lost) > 4*l.o.Timeouts.Election && !l.leaderless.Swap(true):
+		voters := l.core.voters().ids()
+		l.o.Log.Warn().Ints32("controllers", voters).Int("needed", len(voters)/2+1).Msgf("%v. %s", errLeaderless, WithoutController)
+	}
+}
+
+// write executes a write of the Core, and waits while the disk has no space for it. The Core counts on the write, so the node sends and
+// answers nothing meanwhile; to the others it is a node with a very slow disk.
+func (l *loop) write(w Write) error {
+	err := storage.WaitForSpace(l.o.Clocks.Real, l.o.Stopping, func() error {
+		err := l.disk.apply(w)
+		if vfs.NoSpace(err) && !l.diskFull.Swap(true) {
+			l.o.Log.Error().Err(err).Msgf("%v: until then this node learns of no change in the cluster, and makes none", errDiskFull)
+		}
+		return err
+	})
+	if err == nil && l.diskFull.Swap(false) {
+		l.o.Log.Info().Msg("there is space for the metadata log again")
+	}
+	return err
+}

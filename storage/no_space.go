@@ -1,0 +1,93 @@
+package storage
+
+import (
+	"time"
+
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/internal/vfs"
+)
+
+// A disk without any space has not failed, and its log directory stays online. Each write does one of three things then:
+//
+//   - It is refused, and has changed nothing: appends, new segments and partitions, truncations, a pass of the cleaner. The error is
+//     KAFKA_STORAGE_ERROR, and vfs.NoSpace is true of it.
+//   - It is left to the next flush: indexes, producer snapshots, leader epochs, checkpoints. The recovery point does not move meanwhile.
+//   - It waits for space, in the middle of a change that cannot be undone. These are mostly renames, which rarely need any.
+
+// refusalLasts is how long a directory counts as full after a write has found no space. The flusher tries again within that time.
+const refusalLasts = 10 * time.Second
+
+// refuse is fail for a write that can be repeated: if it only lacked space, the directory stays online.
+func (d *Dir) refuse(err error) {
+	if !vfs.NoSpace(err) {
+		d.fail(err)
+		return
+	}
+	if d.store == nil {
+		return
+	}
+	s, now := &d.space, d.store.clocks.Real.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.refused) >= refusalLasts {
+		d.store.Logger.Error().Err(err).Str("dir", d.path).
+			Msg("no space is left on the disk: clients can read, but records and offsets are refused until there is space")
+	}
+	s.refused = now
+	s.granted.Store(0)
+}
+
+// refuse is Dir.refuse. It returns err with the operation, the partition and the directory added.
+func (l *Log) refuse(op string, err error) error {
+	err = l.describe(op, err)
+	l.Dir().refuse(err)
+	return err
+}
+
+// WaitForSpace repeats write as long as it finds no space, until stop is closed. It returns the last result.
+func WaitForSpace(c clock.Clock, stop <-chan struct{}, write func() error) error {
+	for {
+		err := write()
+		if !vfs.NoSpace(err) {
+			return err
+		}
+		pause := c.NewTimer(lookAgain)
+		select {
+		case <-pause.C():
+		case <-stop:
+			pause.Stop()
+			return err
+		}
+	}
+}
+
+// waitForSpace is WaitForSpace for a write into the log's directory.
+func (l *Log) waitForSpace(write func() error) error {
+	return WaitForSpace(l.clocks.Real, l.stopping, func() error {
+		err := write()
+		if vfs.NoSpace(err) {
+			l.Dir().refuse(err)
+		}
+		return err
+	})
+}
+
+// patientFS is the file system of a log, with renames that wait for space.
+type patientFS struct {
+	vfs.FS
+	log *Log
+}
+
+func (l *Log) patientFS() vfs.FS { return patientFS{l.fs(), l} }
+
+func (p patientFS) Rename(oldName, newName string) error {
+	return p.log.waitForSpace(func() error { return p.FS.Rename(oldName, newName) })
+}
+
+// unlessNoSpace returns nil if a write that the flusher repeats has found no space, and any other error as it is.
+func unlessNoSpace(err error) error {
+	if vfs.NoSpace(err) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/protocol/record"
+	"github.com/dohle-io/dohle/storage/segment"
+)
+
+// fillUp refuses the operations that may need space, from the nth to the last; hit says whether there were so many.
+func fillUp(disk *vfs.Fault, nth, last int) (hit *bool) {
+	hit = new(bool)
+	disk.Fail(vfs.Rule{Kinds: vfs.KindWrite | vfs.KindCreate | vfs.KindMkdir | vfs.KindRename, Nth: nth, Last: last,
+		Err: syscall.ENOSPC, Short: true, Wait: func() { *hit = true }})
+	return hit
+}
+
+// The disk is full from each write on in turn, for one write or for many. The log can be read then, a crash leaves a legal log, and what was
+// refused succeeds when it is repeated. `make sweep` tries every write.
+func TestAFullDiskAtAnyOperationLeavesALogThatGoesOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stride := 7
+		if os.Getenv("DOHLE_SWEEP") == "all" {
+			stride = 1
+		}
+		for n := 1; ; n += stride {
+			disk := vfs.NewMem()
+			require.NoError(t, newCrashStore(t, disk).open().store.Close())
+			fault := vfs.NewFault(disk)
+			hit := fillUp(fault, n, n+n%3*10)
+			run := &crashRun{b: newCrashStore(t, fault), before: newModel(), after: newModel()}
+			run.b.together = n%5 == 0
+			run.noSpace = func() {
+				_, err := readAll(run.l)
+				require.NoError(t, err, "write %d", n)
+				require.NoError(t, run.check(disk.Clone(), true), "killed after write %d", n)
+				require.NoError(t, run.check(disk.CrashClone(newRand(uint64(n))), false), "power cut after write %d", n)
+				fault.Heal()
+			}
+			require.NoError(t, run.operations(), "write %d", n)
+			require.NoError(t, run.check(disk.Clone(), true), "write %d", n)
+			if !*hit {
+				require.Greater(t, n, 300)
+				return
+			}
+		}
+	})
+}
+
+// Appends, a flush and a compaction that each find no space at some write leave, in the end, the files that they leave otherwise.
+func TestWhatFoundNoSpaceIsWrittenLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, compact := range []bool{false, true} {
+			filesAfter := func(n int) (files map[string]string, hit bool) {
+				disk := vfs.NewFault(vfs.NewMem())
+				b := newCompactedStore(t, disk)
+				b.cfg.SegmentBytes = 1000
+				l := b.open().log()
+				refused := fillUp(disk, n, n)
+				again := func(write func() error) { require.NoError(t, WaitForSpace(b.clock, nil, write), "write %d", n) }
+				for i := range 12 {
+					batches := [][]byte{kv(1000, "key=value", byProducer(7, 0, int32(i)), transactional), markerBatch(7, 0, i%2 == 0, 0, 1000)}
+					if compact { // no markers, which every pass changes
+						batches = [][]byte{kv(1000, "key=value"), kv(1000, fmt.Sprintf("key-%d=value", i))}
+					}
+					for _, batch := range batches {
+						again(func() error {
+							_, err := l.AppendAsLeader(bytes.Clone(batch), 0, AppendOptions{Origin: record.Coordinator, OnlyReplica: true})
+							return err
+						})
+					}
+				}
+				again(l.Roll)
+				again(b.store.FlushDirty)
+				if compact && !b.clean() {
+					b.clean()
+				}
+				require.Empty(t, b.store.Uncleanable())
+				disk.Heal()
+				require.NoError(t, b.store.Close())
+				files = map[string]string{}
+				for _, name := range list(t, disk, l.Path()) {
+					if content, err := vfs.ReadFile(disk, l.file(name), 1<<20); err == nil && !strings.HasSuffix(name, segment.DeletedSuffix) {
+						files[name] = string(content)
+					}
+				}
+				return files, *refused
+			}
+			want, _ := filesAfter(0)
+			for n, hit := 1, true; hit; n++ {
+				var got map[string]string
+				got, hit = filesAfter(n)
+				require.Equal(t, want, got, "write %d", n)
+			}
+		}
+	})
+}
+
+func TestADeletedPartitionFreesItsSpaceWithoutSpaceForCheckpoints(t *testing.T) {
+	disk := vfs.NewFault(vfs.NewMem())
+	b := newTestStore(t, disk).open()
+	l := b.log()
+	mustAppend(t, l, batchOf(1, 10, 1))
+	require.NoError(t, b.store.Delete(tp0))
+	fillUp(disk, 1, -1)
+	b.clock.now = b.clock.now.Add(time.Hour)
+	b.store.RemoveDue()
+	require.Empty(t, list(t, disk, l.Path()))
+	disk.Heal()
+	b.clock.now = b.clock.now.Add(time.Hour)
+	b.store.RemoveDue()
+	_, err := disk.Stat(l.Path())
+	require.ErrorIs(t, err, errNotExist)
+}
+
+func TestRecordsAreFlushedWithoutSpaceForOtherFiles(t *testing.T) {
+	mem := vfs.NewMem()
+	disk := vfs.NewFault(mem)
+	b := newTestStore(t, disk).open()
+	b.cfg.FlushMessages = 1
+	l := b.log()
+	mustAppend(t, l, batchOf(1, 1000, 1))
+	disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Nth: 1, Last: -1, Err: syscall.ENOSPC, If: func(name string) bool { return !strings.HasSuffix(name, ".log") }})
+	for end := int64(2); end < 12; end++ {
+		mustAppend(t, l, batchOf(1, 1000, 1))
+		require.True(t, l.UpdateHighWatermark(end))
+		require.Equal(t, end, newTestStore(t, mem.CrashClone(newRand(uint64(end)))).open().log().LogEndOffset())
+	}
+	require.EqualValues(t, 1, l.RecoveryPoint())
+}
