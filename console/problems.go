@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/dohle-io/dohle/controller/quorum"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -43,7 +44,7 @@ func (s *situation) problems() []problem {
 
 func (s *situation) controllers() []problem {
 	if s.quorum == nil {
-		return []problem{{What: "No controller answers. Clients can read and write, but no topic can be created or changed, and no partition gets a new leader.",
+		return []problem{{What: "No controller answers. " + quorum.WithoutController + " These pages show the last state that this node knows.",
 			Do: "Start the controllers: more than half of them must run and reach each other."}}
 	}
 	q := &s.quorum.Topics[0].Partitions[0]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -130,11 +131,35 @@ func (l *loop) handle(ctx context.Context, e event) error {
 		}
 	case e.ended != nil && l.active:
 		if n := l.sessions.byID[e.ended.id]; n != nil && n.epoch == e.ended.epoch && n.conn == 0 {
-			l.o.Log.Info().Int32("broker", e.ended.id).Msg("a broker has ended: it refuses connections")
-			l.perform(ctx, ExpireSession(l.state(e.at), e.ended.id), nil)
+			l.expire(ctx, e.at, e.ended.id, "it refuses connections")
 		}
 	}
 	return nil
+}
+
+// expire ends the session of a broker. Unless it was fenced before, as after an orderly stop, a warning says what follows for its partitions.
+func (l *loop) expire(ctx context.Context, now time.Time, id int32, why string) {
+	before, d := l.latest, ExpireSession(l.state(now), id)
+	if !l.perform(ctx, d, nil) || len(d.Records) == 0 {
+		return
+	}
+	var moved, offline, fewer int
+	for _, t := range before.Topics.Sorted() {
+		after := l.latest.Topics.ByName(t.Name)
+		for i, p := range t.Partitions {
+			switch {
+			case p.Leader == id && after.Partitions[i].Leader < 0:
+				offline++
+			case p.Leader == id:
+				moved++
+				fewer++
+			case slices.Contains(p.ISR, id):
+				fewer++
+			}
+		}
+	}
+	l.o.Log.Warn().Int("offline", offline).Int("new_leader", moved).Int("under_replicated", fewer).
+		Msgf("broker %d is lost: %s. Until it is back its partitions have a replica less, and those without another one in sync are offline", id, why)
 }
 
 // tick runs the periodic tasks that are due. It runs after every event, so that a heartbeat in the inbox keeps its
@@ -143,12 +168,14 @@ func (l *loop) tick(ctx context.Context, now time.Time) {
 	if !l.active {
 		return
 	}
+	if l.alone() { // again, because an append may have waited for disk space
+		l.sessions.hear(l.o.NodeID, now)
+	}
 	for _, id := range l.sessions.expired(now) {
 		if !l.active {
 			return
 		}
-		l.o.Log.Info().Int32("broker", id).Msg("a broker's session expired")
-		l.perform(ctx, ExpireSession(l.state(now), id), nil)
+		l.expire(ctx, now, id, "it has sent no heartbeat for broker.session.timeout.ms")
 	}
 	if due(l.active, l.noop, now) && !l.alone() {
 		l.noop = now.Add(config.MetadataMaxIdleIntervalMs.Get(l.o.Config))

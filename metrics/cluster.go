@@ -14,7 +14,7 @@ import (
 func (p *page) quorum(b *broker.Broker) {
 	q := b.Quorum()
 	leader, epoch, _, known := q.Leader()
-	if !known {
+	if !known || q.Trouble() != nil {
 		leader = -1
 	}
 	p.add(quorumLeader, float64(leader))

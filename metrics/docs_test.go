@@ -24,7 +24,7 @@ Generated from ''metrics/table.go'' by ''go test ./metrics -run Documentation -u
 | ''/'' | the console, for a browser: what is wrong, topics, groups, transactions, disks ([operations.md](operations.md#the-console)) |
 | ''/metrics'' | the numbers below, in Prometheus' text format |
 | ''/healthy'' | 200 while the process works, also during its start; 503 with a reason if it should be started anew |
-| ''/ready'' | 200 when clients may be sent to this node; 503 with a reason otherwise |
+| ''/ready'' | 200 when clients may be sent to this node; 503 with a reason otherwise. Without an active controller a broker answers 200 and says what still works |
 | ''/debug/pprof/'' | Go's profiler, with ''dohle.metrics.profiling=true'' |
 
 Nothing can be changed through this address, but whoever reaches it reads the names of topics, groups and clients. Several brokers of one process

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/dohle-io/dohle/broker"
+	"github.com/dohle-io/dohle/controller/quorum"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/internal/memnet"
 )
@@ -48,7 +49,7 @@ func Listen(on memnet.Net, address string, profiling bool, others http.Handler) 
 	pages := http.NewServeMux()
 	pages.HandleFunc("GET /metrics", e.metrics)
 	pages.HandleFunc("GET /healthy", func(w http.ResponseWriter, _ *http.Request) { answer(w, e.failure()) })
-	pages.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) { answer(w, e.obstacle()) })
+	pages.HandleFunc("GET /ready", e.ready)
 	if others != nil {
 		pages.Handle("/", others)
 	}
@@ -98,7 +99,7 @@ func (p *page) node(ctx context.Context, b *broker.Broker) {
 	}
 	if b.IsController() {
 		leader, _, known := b.ActiveController()
-		p.controller(b.Image(), known && leader == b.Ready().NodeID)
+		p.controller(b.Image(), known && leader == b.Ready().NodeID && b.Quorum().Trouble() == nil)
 	}
 }
 
@@ -113,6 +114,21 @@ func (e *Endpoint) failure() error {
 		return errors.Join(errors.New("the node has stopped"), b.Err())
 	default:
 		return nil
+	}
+}
+
+// ready answers the probe for readiness. A broker without a controller stays ready and says what does not work: all brokers lose their
+// controller together, and clients would reach none of them.
+func (e *Endpoint) ready(w http.ResponseWriter, _ *http.Request) {
+	if err := e.obstacle(); err != nil {
+		answer(w, err)
+		return
+	}
+	b := e.node.Load()
+	if err := b.Quorum().Trouble(); err == nil || b.Replicas() == nil {
+		answer(w, err)
+	} else {
+		fmt.Fprintf(w, "limited: %v. %s\n", err, quorum.WithoutController)
 	}
 }
 

@@ -2,15 +2,23 @@ package metrics
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/dohle-io/dohle/broker"
+	"github.com/dohle-io/dohle/control"
 	"github.com/dohle-io/dohle/internal/memnet"
 	"github.com/dohle-io/dohle/internal/vfs"
 )
@@ -55,4 +63,49 @@ func TestProbesTellWhetherTheNodeServes(t *testing.T) {
 
 	require.NoError(t, b.Stop(t.Context()))
 	probes(503, 503)
+}
+
+// Of three nodes one dies, then another, and one comes back: the log has one warning for each event, and the probe tells the same.
+func TestLostBrokersAndALostQuorumAreToldOnce(t *testing.T) {
+	var log strings.Builder
+	synctest.Test(t, func(t *testing.T) {
+		options, _, err := broker.DevCluster(broker.DevOptions{Dir: "/data", FS: vfs.NewMem()}, 3)
+		require.NoError(t, err)
+		network, lines := memnet.New(), zerolog.SyncWriter(&log)
+		for i := range options {
+			options[i].Net, options[i].Log = network, zerolog.New(lines).Level(zerolog.InfoLevel)
+		}
+		c := control.New(control.Options{})
+		nodes, err := c.Start(t.Context(), options...)
+		require.NoError(t, err)
+		defer c.Close(context.Background())
+		cl, err := kgo.NewClient(kgo.SeedBrokers(nodes[0].Ready().Bootstrap), kgo.Dialer(network.Dial))
+		require.NoError(t, err)
+		for name, replicas := range map[string]int16{"alone": 1, "copied": 3} {
+			_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 3, replicas, nil, name)
+			require.NoError(t, err)
+		}
+		cl.Close()
+		var e Endpoint
+		e.Show(nodes[0])
+		readyLater := func() string {
+			time.Sleep(20 * time.Second)
+			w := httptest.NewRecorder()
+			e.ready(w, nil)
+			require.Equal(t, http.StatusOK, w.Code)
+			return w.Body.String()
+		}
+		c.Kill(3)
+		require.Equal(t, "ok\n", readyLater())
+		c.Kill(2)
+		require.Contains(t, readyLater(), "limited: no active controller answers")
+		fmt.Fprint(lines, "from here")
+		readyLater()
+		fmt.Fprintln(lines, " on it is quiet")
+		require.NoError(t, c.Restart(t.Context(), 2))
+		require.Equal(t, "ok\n", readyLater())
+	})
+	for _, once := range []string{`"offline":1,"new_leader":1,"under_replicated":3,"message":"broker 3 is lost`, "no active controller answers", "from here on it is quiet", "has an active controller again"} {
+		require.Equal(t, 1, strings.Count(log.String(), once), "%s in\n%s", once, &log)
+	}
 }
