@@ -2,7 +2,10 @@ package compat
 
 import (
 	"fmt"
+	"net/netip"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +18,14 @@ var clusterKeys = []struct {
 	name, scope, what string
 	see               func(c *dynamicCluster) string // before → with the value
 }{
+	{"num.replica.fetchers", "all brokers", "the connections over which 16 partitions are copied", func(c *dynamicCluster) string {
+		for i := range 16 {
+			c.create(fmt.Sprint("copied-", i), 1, 2)
+		}
+		time.Sleep(2 * moment) // the follower has connected
+		before := c.connections()
+		return c.changed(kmsg.ConfigResourceTypeBroker, "", "num.replica.fetchers", "2", func() string { return either(c.connections() > before, "more", "some") })
+	}},
 	{"follower.replication.throttled.rate", "one broker", "a new replica of 20 MB, whose partition is throttled", func(c *dynamicCluster) string { return c.throttled("follower", 2) }},
 	{"leader.replication.throttled.rate", "one broker", "a new replica of 20 MB, whose partition is throttled", func(c *dynamicCluster) string { return c.throttled("leader", 1) }},
 	{"unclean.leader.election.enable", "topic", "a partition whose only in-sync replica is lost", func(c *dynamicCluster) string {
@@ -143,6 +154,16 @@ func (c *dynamicCluster) throttled(side string, broker int) string {
 	of.set(kmsg.ConfigResourceTypeBroker, fmt.Sprint(broker), map[string]string{key: ""})
 	eventually(c.t, patience, "the replica is in sync without the rate", func() bool { _, isr := c.partition(side + "-slow"); return slices.Contains(isr, 2) })
 	return before + " → " + with
+}
+
+// connections counts the open connections to the first broker.
+func (c *dynamicCluster) connections() (n int) {
+	established := fmt.Sprintf(":%04X 01 ", netip.MustParseAddrPort(c.nodes[0].bootstrap).Port())
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		text, _ := os.ReadFile(table) // a machine may have no IPv6
+		n += strings.Count(string(text), established)
+	}
+	return n
 }
 
 // written returns what a write to pair gets.

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"golang.org/x/sys/unix"
 )
 
 // What is seen of a broker from outside, each time with a new topic, group or connection.
@@ -225,7 +227,29 @@ func fileSize(b *dynamicBroker) string {
 	b.produce(topic, sized(600_000))
 	info, err := os.Stat(b.files(topic, ".log")[1])
 	must(b.t, err)
-	return either(info.Size() == 1_000_000, "full size", "size of the records")
+	return either(max(info.Size(), 512*info.Sys().(*syscall.Stat_t).Blocks) >= 1_000_000, "full size", "size of the records")
+}
+
+// onDisk returns a function that asks Linux (6.5 or later) whether a segment has unwritten pages. It does so for three records in turn,
+// because Dohle flushes all logs every five seconds anyway.
+func onDisk(when func(ok func() bool) bool) func(*dynamicBroker) string {
+	return func(b *dynamicBroker) string {
+		topic := b.topicOf()
+		written := func() bool {
+			f, err := os.Open(b.files(topic, ".log")[0])
+			must(b.t, err)
+			defer f.Close()
+			var pages unix.Cachestat_t
+			must(b.t, unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0))
+			return pages.Dirty+pages.Writeback == 0
+		}
+		for range 3 {
+			if b.produce(topic, sized(5000)); !when(written) {
+				return "in memory"
+			}
+		}
+		return "on the disk"
+	}
 }
 
 // compacted returns a function that looks whether the first record of a compacted topic goes: one with the key and value of all later

@@ -14,14 +14,18 @@ import (
 func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 	dir, ports := t.TempDir(), freePorts(t, 6)
 	for name, text := range map[string]string{
-		"add.properties":    "retention.ms=7000000\ncleanup.policy=compact\n",
-		"client.properties": "request.timeout.ms=20000\n",
-		"reader.properties": "parse.key=true\nkey.separator=:\n",
-		"elect.json":        `{"partitions":[{"topic":"lines","partition":0}]}`,
-		"payload.txt":       "one\ntwo\nthree\n",
-		"reset.csv":         "lines,0,3\n",
-		"admin.properties":  login("admin"),
-		"alice.properties":  login("alice"),
+		"add.properties":       "retention.ms=7000000\ncleanup.policy=compact\n",
+		"client.properties":    "request.timeout.ms=20000\n",
+		"reader.properties":    "parse.key=true\nkey.separator=:\n",
+		"elect.json":           `{"partitions":[{"topic":"lines","partition":0}]}`,
+		"formatter.properties": "print.key=true\n",
+		"topics.json":          `{"version":1,"topics":[{"topic":"lines"}]}`,
+		"same.json":            `{"version":1,"partitions":[{"topic":"lines","partition":0,"replicas":[1]}]}`,
+		"delete.json":          `{"version":1,"partitions":[{"topic":"perf","partition":0,"offset":5}]}`,
+		"payload.txt":          "one\ntwo\nthree\n",
+		"reset.csv":            "lines,0,3\n",
+		"admin.properties":     login("admin"),
+		"alice.properties":     login("alice"),
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
@@ -35,7 +39,7 @@ func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 			"listener.name.sasl.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="pw" user_alice="pw";`})
 		p["listeners"] += fmt.Sprintf(",SASL://127.0.0.1:%d", ports[3*i+2])
 		n := b.start(t, own, p, "-t", clusterID, "--standalone")
-		pair.words[i] = map[string]string{"S": fmt.Sprintf("127.0.0.1:%d", ports[3*i+2])}
+		pair.words[i] = map[string]string{"S": fmt.Sprintf("127.0.0.1:%d", ports[3*i+2]), "L": filepath.Join(own, "data")}
 		if i == 0 {
 			pair.kafka = n
 		} else {
@@ -46,6 +50,8 @@ func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 			"--reader-config", filepath.Join(dir, "reader.properties"), "--reader-property", "ignore.error=true", "--reader-property", "parse.headers=false",
 			"--line-reader", "org.apache.kafka.tools.LineMessageReader", "--command-config", filepath.Join(dir, "client.properties"), "--command-property", "linger.ms=1000", "--sync", "--request-required-acks", "all", "--compression-codec", "zstd", "--batch-size", "1000", "--max-block-ms", "60000", "--timeout", "10",
 			"--message-send-max-retries", "3", "--retry-backoff-ms", "10", "--request-timeout-ms", "20000", "--metadata-expiry-ms", "10000", "--max-memory-bytes", "1000000", "--socket-buffer-size", "10000")...)
+		pipe(t, strings.NewReader("e:5\nf:6\n"), "java", append(jvm(t), tools+"ConsoleProducer", "--bootstrap-server", n.bootstrap, "--topic", "older", "--sync", "--max-partition-memory-bytes", "1000",
+			"--producer.config", filepath.Join(dir, "client.properties"), "--producer-property", "enable.idempotence=false", "--property", "parse.key=true", "--property", "key.separator=:")...)
 	}
 	dates := regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d`)
 	secrets := regexp.MustCompile(`:?\S+==`)
@@ -171,6 +177,65 @@ func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 		asked{args: admin + "--expire --expiry-time-period -1 --hmac {hmac}", mask: []*regexp.Regexp{secrets, dates}},
 		asked{args: admin + "--expire --expiry-time-period -1 --hmac {hmac}", fail: true, after: 2 * time.Second, mask: []*regexp.Regexp{secrets}},
 		asked{args: admin + "--describe"})
+	askRareOptions(ask)
+}
+
+// askRareOptions tries what else the tools offer in their help, deprecated names of options included.
+func askRareOptions(ask func(tool string, forms ...asked)) {
+	const b, file = "--bootstrap-server {B} ", " {D}/client.properties "
+	const configured = b + "--command-config" + file
+	figures, metricNames := []*regexp.Regexp{numbers}, regexp.MustCompile(`(?m)^[a-z-]+-metrics:[a-z-]+`)
+	ask("consumer.group.ConsumerGroupCommand",
+		asked{args: "--validate-regex li.*"},
+		asked{args: "--validate-regex [li"},
+		asked{args: configured + "--describe --group all --timeout 20000", any: true})
+	ask("GroupsCommand", asked{args: configured + "--list --share"}, asked{args: b + "--list --streams"})
+	ask("consumer.ConsoleConsumer",
+		asked{args: b + "--topic older --from-beginning --max-messages 2 --enable-systest-events --formatter-config {D}/formatter.properties --property print.offset=true --consumer.config" + file})
+	ask("ProducerPerformance",
+		asked{args: "--topic perf --num-records 100 --throughput -1 --record-size 10 --print-metrics --producer.config" + file + "--producer-props bootstrap.servers={B}", each: metricNames})
+	ask("ConsumerPerformance",
+		asked{args: b + "--topic perf --messages 100 --timeout 30000 --print-metrics --consumer.config" + file, each: metricNames},
+		asked{args: b + "--topic perf --num-records 100 --timeout 30000 --show-detailed-stats --reporting-interval 1", each: regexp.MustCompile(`(?m)^time, .*|^WARNING.*`)},
+		asked{args: b + "--topic perf --num-records 1 --from-latest --timeout 2000", each: regexp.MustCompile(`(?m)^start.time, .*|^WARNING.*`)})
+	ask("EndToEndLatency",
+		asked{args: configured + "--topic perf --num-records 20 --producer-acks all --record-size 10 --record-key-size 5 --num-headers 2 --record-header-key-size 3 --record-header-size 4", mask: figures})
+	events := []*regexp.Regexp{regexp.MustCompile(`"(timestamp|target_throughput|avg_throughput)":[^,}]+`)}
+	ask("VerifiableProducer",
+		asked{args: configured + "--topic older --max-messages 2", mask: events, any: true},
+		asked{args: b + "--topic older --max-messages 2 --producer.config" + file, mask: events, any: true})
+	ask("VerifiableConsumer",
+		asked{args: configured + "--topic older --max-messages 6 --group-id v1 --group-protocol consumer --group-remote-assignor range --close-timeout 10000", mask: events, any: true},
+		asked{args: b + "--topic older --max-messages 6 --group-id v2 --group-protocol classic --assignment-strategy org.apache.kafka.clients.consumer.RoundRobinAssignor " +
+			"--enable-autocommit --group-instance-id i --session-timeout 20000 --consumer.config" + file, mask: events, any: true})
+	ask("ReplicaVerificationTool",
+		asked{args: "--broker-list {B} --topics-include older --report-interval-ms 200 --fetch-size 1000 --max-wait-ms 100", until: "max lag is", mask: figures})
+	ask("StreamsResetter", asked{args: b + "--application-id app --intermediate-topics older --dry-run --config-file" + file, any: true})
+	ask("reassign.ReassignPartitionsCommand",
+		asked{args: b + "--generate --topics-to-move-json-file {D}/topics.json --broker-list 1 --disable-rack-aware"},
+		asked{args: b + "--execute --reassignment-json-file {D}/same.json --disallow-replication-factor-change"})
+	ask("LeaderElectionCommand", asked{args: b + "--election-type preferred --topic lines --partition 0 --admin.config" + file})
+	ask("DeleteRecordsCommand", asked{args: configured + "--offset-json-file {D}/delete.json"})
+	ask("TransactionsCommand", asked{args: b + "abort --topic older --partition 0 --producer-id 77 --producer-epoch 1 --coordinator-epoch 1"},
+		asked{args: b + "abort --topic older --partition 0 --producer-id 77 --producer-epoch 0 --coordinator-epoch 1", fail: true})
+	ask("BrokerApiVersionsCommand", asked{args: configured, only: regexp.MustCompile(`^\t\w+\(\d+\): \d+`)})
+	ask("FeatureCommand",
+		asked{args: configured + "describe --node-id 1", mask: []*regexp.Regexp{regexp.MustCompile(`Epoch: \d+`)}},
+		asked{args: b + "upgrade --metadata 4.0 --dry-run", fail: true})
+	ask("MetadataQuorumCommand",
+		asked{args: b + "describe --replication --human-readable", mask: figures},
+		asked{args: b + "remove-controller --controller-id 7 --controller-directory-id AAAAAAAAAAAAAAAAAAAAEg --unregister --dry-run"},
+		asked{args: b + "remove-controller --controller-id 7 --controller-directory-id AAAAAAAAAAAAAAAAAAAAEg --unregister", fail: true})
+	const segment, decoder = "--files {L}/older-0/00000000000000000000", " org.apache.kafka.tools.api.StringDecoder"
+	written := []*regexp.Regexp{regexp.MustCompile(`(CreateTime|crc): \d+`)}
+	ask("DumpLogSegments",
+		asked{args: segment + ".log --max-bytes 140 --print-data-log --key-decoder-class" + decoder + " --value-decoder-class" + decoder, mask: written},
+		asked{args: segment + ".log --max-bytes 140 --print-data-log --skip-record-metadata", mask: written},
+		asked{args: "--files {L}/__consumer_offsets-0/00000000000000000000.log --offsets-decoder", each: regexp.MustCompile(`key: \{"type":"\d+","data":\{"group":"all".*?\}\}`)})
+	ask("ProducerPerformance", asked{args: b + "--topic lines --num-records 6000 --throughput -1 --record-size 1000 --key-distribution range --record-key-range 100", each: regexp.MustCompile(`(?m)^6000 records sent`)})
+	ask("DumpLogSegments", // of a segment that those records have filled
+		asked{args: "--files {L}/lines-0/00000000000000000000.index --index-sanity-check", after: 6 * time.Second},
+		asked{args: "--files {L}/lines-0/00000000000000000000.index --verify-index-only --max-message-size 2000000"})
 }
 
 func login(user string) string {
