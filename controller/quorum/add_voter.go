@@ -43,10 +43,10 @@ func (c *Core) beginAdding(token uint64, req *kmsg.AddRaftVoterRequest, v Voter)
 		return protocol.Errorf(kerr.UnsupportedVersion, "Cluster doesn't support adding voter because the kraft.version feature is %d", version)
 	}
 	if _, ok := c.voters().byID(v.ID); ok {
-		return protocol.Errorf(kerr.DuplicateVoter, "The voter id for %s is already part of the set of voters %v.", v.Key(), c.voters().keys())
+		return protocol.Errorf(kerr.DuplicateVoter, "The voter id for %s is already part of the set of voters %v.", v.Key().inMessage(), c.voters().inMessage())
 	}
 	if !c.sendTo(v.ID, to, versionsRequest) {
-		return protocol.Errorf(kerr.RequestTimedOut, "New voter %s is not ready to receive requests", v.Key())
+		return protocol.Errorf(kerr.RequestTimedOut, "New voter %s is not ready to receive requests", v.Key().inMessage())
 	}
 	l.change = &voterChange{token: token, req: req, deadline: c.now.Add(c.cfg.Timeouts.Request), adding: v, record: -1}
 	return nil
@@ -79,9 +79,9 @@ func (c *Core) onVersionsAnswer(resp *kmsg.ApiVersionsResponse) bool {
 	switch {
 	case !v.supports(version):
 		l.endChange(c, protocol.Errorf(kerr.InvalidRequest, "Aborted add voter operation for %s since the kraft.version range (min: %d, max: %d) doesn't support the finalized version %d",
-			v.Key(), v.MinVersion, v.MaxVersion, version))
+			v.Key().inMessage(), v.MinVersion, v.MaxVersion, version))
 	case !l.caughtUp(c, v.Key()):
-		l.endChange(c, protocol.Errorf(kerr.RequestTimedOut, "Aborted add voter operation for %s since it is lagging behind", v.Key()))
+		l.endChange(c, protocol.Errorf(kerr.RequestTimedOut, "Aborted add voter operation for %s since it is lagging behind", v.Key().inMessage()))
 	default:
 		if req := l.change.req.(*kmsg.AddRaftVoterRequest); !req.AckWhenCommitted {
 			l.change.answered = true
@@ -95,7 +95,7 @@ func (c *Core) onVersionsAnswer(resp *kmsg.ApiVersionsResponse) bool {
 // addingFailed ends an AddRaftVoter whose new voter did not tell its versions.
 func (c *Core) addingFailed(err *kerr.Error) {
 	if l, ok := c.role.(*leader); ok && l.change != nil && l.change.record < 0 {
-		l.endChange(c, protocol.Errorf(kerr.RequestTimedOut, "Aborted add voter operation for %s since API_VERSIONS returned an error %s", l.change.adding.Key(), err.Message))
+		l.endChange(c, protocol.Errorf(kerr.RequestTimedOut, "Aborted add voter operation for since API_VERSIONS returned an error %s", err.Message))
 	}
 }
 

@@ -32,7 +32,7 @@ func (c *Core) beginRemoving(token uint64, req kmsg.Request, k ReplicaKey) error
 		return protocol.Errorf(kerr.UnsupportedVersion, "Cluster doesn't support removing voter because the kraft.version feature is %d", version)
 	}
 	if !set.has(k) || len(set) == 1 {
-		return protocol.Errorf(kerr.VoterNotFound, "Cannot remove voter %s from the set of voters %v", k, set.keys())
+		return protocol.Errorf(kerr.VoterNotFound, "Cannot remove voter %s from the set of voters %v", k.inMessage(), set.inMessage())
 	}
 	l.change = &voterChange{token: token, req: req, deadline: c.now.Add(c.cfg.Timeouts.Request)}
 	l.writeVoters(c, set.without(k.ID))

@@ -59,6 +59,15 @@ func (k ReplicaKey) String() string {
 	return fmt.Sprintf("%d-%s", k.ID, k.DirectoryID)
 }
 
+// inMessage is the key as Apache Kafka writes it in error messages.
+func (k ReplicaKey) inMessage() string {
+	dir := "<undefined>"
+	if !k.DirectoryID.IsZero() {
+		dir = k.DirectoryID.String()
+	}
+	return fmt.Sprintf("ReplicaKey(id=%d, directoryId=%s)", k.ID, dir)
+}
+
 // VoterSet is the set of voters, sorted by id. It is immutable.
 type VoterSet []Voter
 
@@ -100,6 +109,14 @@ func (s VoterSet) keys() []ReplicaKey {
 		keys[i] = v.Key()
 	}
 	return keys
+}
+
+func (s VoterSet) inMessage() string {
+	keys := make([]string, len(s))
+	for i, v := range s {
+		keys[i] = v.Key().inMessage()
+	}
+	return "[" + strings.Join(keys, ", ") + "]"
 }
 
 // endpoints returns the endpoints of a voter, or nil.
