@@ -230,26 +230,22 @@ func fileSize(b *dynamicBroker) string {
 	return either(max(info.Size(), 512*info.Sys().(*syscall.Stat_t).Blocks) >= 1_000_000, "full size", "size of the records")
 }
 
-// onDisk returns a function that asks Linux (6.5 or later) whether a segment has unwritten pages. It does so for three records in turn,
-// because Dohle flushes all logs every five seconds anyway.
-func onDisk(when func(ok func() bool) bool) func(*dynamicBroker) string {
-	return func(b *dynamicBroker) string {
-		topic := b.topicOf()
-		written := func() bool {
-			f, err := os.Open(b.files(topic, ".log")[0])
-			must(b.t, err)
-			defer f.Close()
-			var pages unix.Cachestat_t
-			must(b.t, unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0))
-			return pages.Dirty+pages.Writeback == 0
+// onDisk asks Linux (6.5 or later) whether a segment has unwritten pages. It does so after three records in turn, because all logs are
+// flushed now and then anyway.
+func onDisk(b *dynamicBroker) string {
+	topic := b.topicOf()
+	for range 3 {
+		b.produce(topic, sized(5000))
+		f, err := os.Open(b.files(topic, ".log")[0])
+		must(b.t, err)
+		var pages unix.Cachestat_t
+		must(b.t, unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0))
+		f.Close()
+		if pages.Dirty+pages.Writeback > 0 {
+			return "in memory"
 		}
-		for range 3 {
-			if b.produce(topic, sized(5000)); !when(written) {
-				return "in memory"
-			}
-		}
-		return "on the disk"
 	}
+	return "on the disk"
 }
 
 // compacted returns a function that looks whether the first record of a compacted topic goes: one with the key and value of all later

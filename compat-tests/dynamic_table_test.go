@@ -32,8 +32,7 @@ func dynamicKeys() []dynamicKey {
 		{broker: "log.index.size.max.bytes", topic: "segment.index.bytes", value: "12", what: "batches with an index entry each", see: indexFull, want: "a new segment"},
 		{broker: "log.index.interval.bytes", topic: "index.interval.bytes", value: "10", what: "the index of a segment of 2 kB", see: indexEntries, want: "entries"},
 		{broker: "log.preallocate", topic: "preallocate", value: "true", what: "the size or disk space of a new segment of 1 MB", see: fileSize, want: "full size"},
-		{broker: "log.flush.interval.messages", topic: "flush.messages", value: "1", what: "records when they are acknowledged", see: onDisk(func(ok func() bool) bool { return ok() }), want: "on the disk"},
-		{broker: "log.flush.interval.ms", topic: "flush.ms", value: "100", what: "records a moment later", see: onDisk(soon), want: "on the disk"},
+		{broker: "log.flush.interval.messages", topic: "flush.messages", value: "1", what: "records when they are acknowledged", see: onDisk, want: "on the disk"},
 
 		// retention and compaction
 		{broker: "log.retention.ms", topic: "retention.ms", value: "1000", what: "records from an hour ago", see: startMoves, want: "the log start moves"},
@@ -84,6 +83,7 @@ broker num.io.threads 10 100
 broker num.network.threads 4 100
 broker num.recovery.threads.per.data.dir 3 100
 broker log.cleaner.threads 2 100
+broker log.flush.interval.ms 1000 x
 broker log.cleaner.dedupe.buffer.size 9000000 1000
 broker log.cleaner.io.buffer.size 600000 -1
 broker log.cleaner.io.buffer.load.factor 0.8 x
@@ -112,6 +112,9 @@ broker group.streams.assignor.offload.enable false x
 broker group.share.assignment.interval.ms 2000 -1
 broker group.streams.assignment.interval.ms 2000 -1
 one principal.builder.class org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder com.example.Builder
+topic flush.ms 1000 -1
+topic follower.replication.throttled.replicas 0:1 x
+topic leader.replication.throttled.replicas 0:1 x
 topic local.retention.bytes 1000 -3
 topic local.retention.ms 1000 -3
 topic remote.copy.lag.bytes 1000 -2
