@@ -12,6 +12,7 @@ import (
 	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/coordinator"
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 	"github.com/dohle-io/dohle/coordinator/transaction"
 	"github.com/dohle-io/dohle/internal/loggers"
 	"github.com/dohle-io/dohle/metadata"
@@ -99,7 +100,10 @@ func (b *Broker) openCoordinators(life int64, codecs *compress.Codecs) {
 		Environment: transaction.Environment{NodeID: b.cfg.NodeID(), Config: b.cfg, ProducerIDs: b.producerIDs, Log: b.logs.Of(loggers.Transaction, quiet)},
 		Clocks:      b.o.Clocks, Codecs: codecs, WriteMarkers: b.writeMarkers, Changed: b.o.Changed,
 	})
-	b.shares = share.New(share.Options{Replicas: b.replicas, State: b.shareState, Cluster: b, Clocks: b.o.Clocks, Codecs: codecs, Log: b.logs.Of(loggers.Group, quiet)})
+	b.shares = share.New(share.Options{
+		Replicas: b.replicas, State: b.shareState, Cluster: b, Log: b.logs.Of(loggers.Group, quiet),
+		Clocks: b.o.Clocks, Codecs: codecs, Changed: b.o.Changed,
+	})
 	topic := func(name string, c topicCoordinator) *internalTopic {
 		return &internalTopic{topicCoordinator: c, name: name, node: b.cfg.NodeID(), replicas: b.replicas, wake: replica.NewWake()}
 	}
@@ -118,3 +122,6 @@ func (b *Broker) Transactions() *transaction.Coordinator { return b.transactions
 
 // Shares delivers this node's records to share groups; nil without the broker role.
 func (b *Broker) Shares() *share.Manager { return b.shares }
+
+// ShareState is the share coordinator of this node, which must have the broker role.
+func (b *Broker) ShareState() *sharestate.Coordinator { return b.shareState.Local }

@@ -53,7 +53,7 @@ func (r *Request) NamesTransactionalID(id string) bool {
 func (s *subject) in(v reflect.Value, name string, id protocol.UUID) bool {
 	for i := range v.NumField() {
 		f, field := v.Field(i), v.Type().Field(i).Name
-		if field == "ForgottenTopics" {
+		if field == "ForgottenTopics" || field == "ForgottenTopicsData" {
 			continue
 		}
 		if f.Kind() == reflect.Pointer && !f.IsNil() {

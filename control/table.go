@@ -10,6 +10,8 @@ var Table = []Command{
 		groupWait{Group: "billing", Members: 2}, (*Control).waitGroupStable),
 	define("waitGroupCaughtUp", "/groups/wait-lag", "Waits until a consumer group has lag 0: it has committed the end of each partition. Records of aborted transactions do not count.",
 		lagWait{Group: "billing"}, (*Control).waitGroupCaughtUp),
+	define("waitShareGroupCaughtUp", "/share-groups/wait", "Waits until a share group has no backlog in a topic: each record is acknowledged or archived, and dead letters are written. Before the first record it waits until the group has its start offsets, so that it gets what is written next.",
+		backlogWait{Group: "workers", Topic: "orders"}, (*Control).waitShareGroupCaughtUp),
 	define("waitTransactionEnd", "/transactions/wait", "Waits until a transactional id has no open transaction.",
 		transactionWait{TransactionalID: "payments-1"}, (*Control).waitTransactionEnd),
 	define("waitFaultHit", "/faults/wait", "Waits until a fault has hit.",
@@ -39,6 +41,8 @@ var Table = []Command{
 	// What would happen later by itself happens now.
 	define("expireMembers", "/groups/expire", "Ends the sessions of members of a group, which then rebalances without them.",
 		memberExpiry{Group: "billing"}, (*Control).expireMembers),
+	define("expireLocks", "/share-groups/expire-locks", "Ends the locks of a share group's records, as if share.record.lock.duration.ms had passed: they are delivered again.",
+		lockExpiry{Group: "workers"}, (*Control).expireLocks),
 	define("expireTransaction", "/transactions/expire", "Aborts the open transaction of a transactional id, as if its timeout had passed: its producer is fenced.",
 		transactionExpiry{TransactionalID: "payments-1"}, (*Control).expireTransaction),
 	define("runRetention", "/retention/run", "Deletes the segments that are due by retention.ms and retention.bytes.", none{}, (*Control).runRetention),
@@ -62,5 +66,6 @@ var Table = []Command{
 
 	// What goes on.
 	list("listWaits", "/waits", "Lists what waits, for what, and until when: rebalances, open transactions, requests without an answer.", (*Control).listWaits),
+	list("listLocks", "/share-groups/locks", "Lists the records that members of share groups have locked.", (*Control).listLocks),
 	list("listAdvice", "/advice", "Lists the mistakes of clients: what works in a test and hurts in production.", (*Control).listAdvice),
 }

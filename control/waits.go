@@ -131,7 +131,10 @@ type arrival struct {
 // begin adds a request until end is called.
 func (p *progress) begin(r *Request) (end func()) {
 	a := &arrival{api: r.Key(), client: r.ClientID, at: clock.Machine.Now()}
-	if fetch, ok := r.Request.(*kmsg.FetchRequest); ok {
+	switch fetch := r.Request.(type) {
+	case *kmsg.FetchRequest:
+		a.until = a.at.Add(time.Duration(fetch.MaxWaitMillis) * time.Millisecond)
+	case *kmsg.ShareFetchRequest:
 		a.until = a.at.Add(time.Duration(fetch.MaxWaitMillis) * time.Millisecond)
 	}
 	p.mu.Lock()

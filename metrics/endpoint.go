@@ -94,6 +94,7 @@ func (p *page) node(ctx context.Context, b *broker.Broker) {
 		p.replicas(b.Replicas())
 		p.groups(ctx, b)
 		p.transactions(b.Transactions())
+		p.deliveries(b.Shares())
 		p.throttled(b.Quotas())
 		p.clients(b.Telemetry())
 	}

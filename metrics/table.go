@@ -67,6 +67,14 @@ const (
 	groupMembers
 	groupOffset
 	groupLag
+	shareSessions
+	shareEvictions
+	shareAcknowledged
+	shareExpired
+	shareInFlight
+	shareLocked
+	deadLetters
+	lostLetters
 	clientInstances
 	clientsCut
 	processCPU
@@ -170,6 +178,15 @@ var Table = [metricCount]Metric{
 	groupMembers: {"kafka_consumergroup_members", gauge, "consumergroup", "Members of a group that this broker coordinates.", "kafka_exporter"},
 	groupOffset:  {"kafka_consumergroup_current_offset", gauge, "consumergroup,topic,partition", "Committed offset of the group.", "kafka_exporter"},
 	groupLag:     {"kafka_consumergroup_lag", gauge, "consumergroup,topic,partition", "Records behind it that the group has not committed.", "kafka_exporter"},
+
+	shareSessions:     {"kafka_server_sharesessioncache_sharesessionscount", gauge, "", "Members of share groups that fetch from this broker.", "kafka.server:type=ShareSessionCache,name=ShareSessionsCount"},
+	shareEvictions:    {"kafka_server_sharesessioncache_sharesessionevictions_total", counter, "", "Share sessions that ended because their connection closed.", "kafka.server:type=ShareSessionCache,name=ShareSessionEvictionsPerSec"},
+	shareAcknowledged: {"kafka_server_sharegroupmetrics_recordacknowledgements_total", counter, "ackType", "Records that members have accepted, released, rejected or renewed.", "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec"},
+	shareExpired:      {"dohle_share_expired_locks_total", counter, "", "Records that a member did not acknowledge in time.", "-"},
+	shareInFlight:     {"kafka_server_sharepartitionmetrics_inflightmessagecount", gauge, "group,topic,partition", "Offsets from the group's first unfinished record to the last delivered. At share.partition.max.record.locks no new ones are delivered.", "kafka.server:type=SharePartitionMetrics,name=InFlightMessageCount"},
+	shareLocked:       {"dohle_share_locked_records", gauge, "group,topic,partition", "Those that a member has locked.", "-"},
+	deadLetters:       {"dohle_share_dead_letters_total", counter, "", "Dead letters that this broker has written.", "-"},
+	lostLetters:       {"dohle_share_dead_letters_failed_total", counter, "", "Records that were archived without one, because the group's dead-letter topic can't be used.", "-"},
 
 	clientInstances: {"kafka_server_client_metrics_instance_count", gauge, "", "Clients that push metrics, or ask whether they should.", "kafka.server:type=client-metrics,instance-count"},
 	clientsCut:      {"dohle_client_metrics_cut", gauge, "", "Clients of which some series are missing here, because they are too many or too long.", "-"},

@@ -27,6 +27,9 @@ type Options struct {
 	Clocks   clock.Clocks
 	Codecs   *compress.Codecs
 	Log      zerolog.Logger
+
+	// Changed is called when a share partition was loaded, stored or dropped, and must not block. It may be nil.
+	Changed func()
 }
 
 // Cluster sends requests to brokers, also to this one, and to the active controller; *broker.Broker is one.
@@ -51,6 +54,9 @@ type Manager struct {
 
 // New returns a Manager without sessions. The broker runs Run, and calls Publish and Disconnected.
 func New(o Options) *Manager {
+	if o.Changed == nil {
+		o.Changed = func() {}
+	}
 	m := &Manager{o: o, groups: map[string]*group{}}
 	m.ctx, m.stop = context.WithCancelCause(context.Background())
 	return m
@@ -167,6 +173,7 @@ func (m *Manager) drop(p *partition, why error) {
 
 func (m *Manager) dropLocked(p *partition, why error) {
 	p.cancel(why)
+	m.o.Changed()
 	if p.group.partitions[p.key] == p {
 		delete(p.group.partitions, p.key)
 		m.forgetLocked(p.group)

@@ -19,7 +19,7 @@ func (p *partition) load() error {
 	p.m.o.State.Read(p.ctx, p.group.id, list)
 	stored, set := list[0], p.m.settings(p.group)
 	if stored.Err != nil {
-		return clientError(stored.Err)
+		return clientError("read", stored.Err)
 	}
 	floating := false
 	if stored.StartOffset < 0 {
@@ -37,6 +37,7 @@ func (p *partition) load() error {
 	defer p.mu.Unlock()
 	p.window, p.stateEpoch, p.floating = inflight.Load(stored.StartOffset, stored.Batches, &set.Rules), stored.StateEpoch, floating
 	p.archiveLocked(true)
+	p.m.o.Changed()
 	p.wakeLocked()
 	return nil
 }
@@ -90,10 +91,11 @@ func (p *partition) written(version uint64, err error) error {
 		p.saved, p.floating = version, false
 		p.window.Saved(version)
 		p.archiveLocked(false)
+		p.m.o.Changed()
 		p.wakeLocked()
 		return nil
 	}
-	if err = clientError(err); errors.Is(err, kerr.CoordinatorNotAvailable) {
+	if err = clientError("write", err); errors.Is(err, kerr.CoordinatorNotAvailable) {
 		p.work.send()
 	} else { // another leader has taken over, or the state was reset or deleted: only what is stored counts
 		p.m.drop(p, err)
@@ -101,8 +103,8 @@ func (p *partition) written(version uint64, err error) error {
 	return err
 }
 
-// clientError returns the error that a member gets for one of the share coordinator.
-func clientError(err error) error {
+// clientError returns the error that a member gets for one of the share coordinator, to a "read" or "write".
+func clientError(action string, err error) error {
 	code := kerr.TypedErrorForCode(protocol.CodeOf(err))
 	switch code {
 	case kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.RequestTimedOut, kerr.NetworkException:
@@ -113,5 +115,5 @@ func clientError(err error) error {
 	default:
 		code = kerr.UnknownServerError
 	}
-	return protocol.Errorf(code, "%s", *protocol.MessageOf(err))
+	return protocol.Errorf(code, "Error in %s state RPC. %s", action, *protocol.MessageOf(err))
 }

@@ -76,6 +76,17 @@ func (c *Coordinator) Publish(img *metadata.Image, delta *metadata.Delta) {
 	c.shards.Publish(img, delta)
 }
 
+// Progress returns the start offset of a key and the number of completed records behind it, also if that is not
+// committed yet. ok is false unless this node has its state and the group has begun to consume. It is for tests.
+func (c *Coordinator) Progress(k Key) (start, completed int64, ok bool) {
+	c.shards.View(c.PartitionFor(k), func(s *state) {
+		if p := s.partitions[k]; p != nil && p.start != noOffset {
+			start, completed, ok = p.start, int64(max(p.completed, 0)), true
+		}
+	})
+	return start, completed, ok
+}
+
 // Operation is one of the five things that brokers ask of a share coordinator. Persister says what each does.
 type Operation struct {
 	action string // completes "Unable to"
