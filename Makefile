@@ -12,7 +12,11 @@ COMPAT        := cd compat-tests && $(GO) run ./cmd/compat
 FUZZTIME      ?= 30s
 
 # Tests of compat that take long for what they find: LONG=1 runs them, or RUN with a name.
+<<<<<<< HEAD
 SLOW := ^(TestEcosystem|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestOthersFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters)$$
+=======
+SLOW := ^(TestShareGroupSpeed|TestRandomShareSessionsAsKafka|TestEcosystem|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters)$$
+>>>>>>> 38c59ab (compat-tests: random share sessions on both brokers, and the speed of a share group)
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)

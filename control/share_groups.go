@@ -49,7 +49,7 @@ func (c *Control) backlog(group, name string) string {
 		completed := int64(0)
 		for _, b := range c.running() {
 			if !begun {
-				s.Start, completed, begun = b.ShareState().Progress(sharestate.Key{Group: group, Topic: topic.ID, Partition: tp.Partition})
+				s.Start, completed, begun = b.ShareState().Progress(sharestate.Key{GroupId: group, TopicId: topic.ID, Partition: tp.Partition})
 			}
 		}
 		switch o := log.Offsets(); {

@@ -1,0 +1,117 @@
+package compat
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Eight consumers of franz-go share one partition, on both brokers in turn. The log shows how many records a second they
+// accept, and how long a record takes from its producer at 1,000 a second. The first rounds warm up the JVM.
+func TestShareGroupSpeed(t *testing.T) {
+	sizes := []struct{ bytes, records int }{{100, 3_000_000}, {1024, 500_000}}
+	names, nodes := []string{"Kafka", "Dohle"}, []*node{}
+	for _, start := range []starter{startKafkaForSpeed, startDohle} {
+		dir, ports := t.TempDir(), freePorts(t, 2)
+		n := start(t, dir, single(t, filepath.Join(dir, "data"), ports[0], ports[1]).with(props{"group.share.assignment.interval.ms": "0"}), "-t", clusterID, "--standalone")
+		for _, size := range sizes {
+			p := speedProducer(t, n, fmt.Sprint("backlog-", size.bytes), kgo.ProducerBatchMaxBytes(16<<10)) // Java's batch.size
+			for value, i := make([]byte, size.bytes), 0; i < size.records; i++ {
+				p.Produce(t.Context(), kgo.SliceRecord(value), nil)
+			}
+			must(t, p.Flush(t.Context()))
+		}
+		nodes = append(nodes, n)
+	}
+	for round := range 5 {
+		for i, n := range nodes {
+			line := fmt.Sprintf("round %d, %s:", round, names[i])
+			for _, size := range sizes {
+				took := consumeShared(t, n, fmt.Sprint("backlog-", size.bytes), round, size.records, func() {}, func(*kgo.Record) {})
+				line += fmt.Sprintf(" %.0f records/s of %d bytes,", float64(size.records)/took.Seconds(), size.bytes)
+			}
+			delays := shareDelays(t, n, round)
+			t.Logf("%s median %v, p99 %v", line, delays[len(delays)/2], delays[len(delays)*99/100])
+		}
+	}
+}
+
+// startKafkaForSpeed starts Apache Kafka with the heap, compilers and collector of its own start script.
+func startKafkaForSpeed(t *testing.T, dir string, p props, format ...string) *node {
+	file, args := p.write(t, dir), jvm(t)
+	kafkaTool(t, "kafka.tools.StorageTool", append([]string{"format", "-c", file}, format...)...)
+	logging, err := filepath.Abs("kafka/log4j2.xml")
+	must(t, err)
+	n := launch(t, dir, "Kafka Server started", "java", append(strings.Fields("-Xms1G -Xmx1G -XX:+UseG1GC -XX:MaxGCPauseMillis=20"),
+		"-Dlog4j2.configurationFile="+logging, "-cp", args[slices.Index(args, "-cp")+1], "kafka.Kafka", file)...)
+	n.bootstrap = clientAddress(p)
+	return n
+}
+
+func speedProducer(t *testing.T, n *node, topic string, opt kgo.Opt) *kgo.Client {
+	newRPC(t, n, 1).create(topic)
+	p, err := kgo.NewClient(seeds(n.bootstrap), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()), opt)
+	must(t, err)
+	t.Cleanup(p.Close)
+	return p
+}
+
+// consumeShared lets a new group of eight accept a number of records, and returns the time from the first to the last.
+func consumeShared(t *testing.T, n *node, topic string, round, records int, meanwhile func(), each func(*kgo.Record)) time.Duration {
+	group := fmt.Sprint(topic, "-", round)
+	queueAtZero(newestRPC(t, n), group, topic)
+	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer done()
+	var members sync.WaitGroup
+	var count atomic.Int64
+	began := sync.OnceValue(time.Now)
+	for range 8 {
+		c, err := kgo.NewClient(seeds(n.bootstrap), kgo.ConsumeTopics(topic), kgo.ShareGroup(group), kgo.FetchMaxWait(500*time.Millisecond))
+		must(t, err)
+		members.Go(func() {
+			defer c.Close()
+			for ctx.Err() == nil {
+				got := c.PollFetches(ctx)
+				began()
+				got.EachRecord(each)
+				if count.Add(int64(got.NumRecords())) >= int64(records) {
+					done()
+				}
+			}
+		})
+	}
+	meanwhile()
+	<-ctx.Done()
+	took := time.Since(began())
+	members.Wait()
+	if count.Load() < int64(records) {
+		t.Fatalf("%d of %d records were delivered", count.Load(), records)
+	}
+	return took
+}
+
+// shareDelays returns the times from Produce to PollFetches of 5,000 records, sorted.
+func shareDelays(t *testing.T, n *node, round int) []time.Duration {
+	topic, delays, zero := fmt.Sprint("delays-", round), make([]time.Duration, 5000), time.Now()
+	p := speedProducer(t, n, topic, kgo.ProducerLinger(0))
+	consumeShared(t, n, topic, round, len(delays), func() {
+		first := time.Now().Add(time.Second) // the members have joined by then
+		for i := range delays {
+			time.Sleep(time.Until(first.Add(time.Duration(i) * time.Millisecond)))
+			p.Produce(t.Context(), kgo.SliceRecord(binary.BigEndian.AppendUint64(nil, uint64(time.Since(zero)))), nil)
+		}
+	}, func(r *kgo.Record) {
+		delays[r.Offset] = time.Since(zero) - time.Duration(binary.BigEndian.Uint64(r.Value))
+	})
+	slices.Sort(delays)
+	return delays
+}
