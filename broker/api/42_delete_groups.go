@@ -9,7 +9,7 @@ import (
 	"github.com/dohle-io/dohle/broker/server"
 )
 
-// DeleteGroups, v0-3. Deletes empty groups with their offsets (KIP-229).
+// DeleteGroups, v0-3. Deletes empty groups with their offsets (KIP-229), share groups with their state.
 //
 // Versions:  2 flexible · 3 message, which nothing here fills
 // Errors:    NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS

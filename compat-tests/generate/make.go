@@ -254,6 +254,9 @@ func (m *maker) fixed(path string, version int16) (any, bool) {
 	if v, fixed := m.group(path, version); fixed {
 		return v, true
 	}
+	if v, fixed := m.shareGroup(path); fixed {
+		return v, true
+	}
 	if v, fixed := m.shareState(path); fixed {
 		return v, true
 	}

@@ -49,7 +49,9 @@ func (t *talk) useGroup(s *scenario.Step) error {
 // seesTopics waits until the coordinator knows the scenario's topics, which happens a little later than for clients.
 // Only heartbeats show that.
 func (t *talk) seesTopics(c *wire.Conn) error {
-	if !slices.ContainsFunc(t.inst.Steps, func(s *scenario.Step) bool { return strings.HasSuffix(s.Name, "GroupHeartbeat") }) {
+	if !slices.ContainsFunc(t.inst.Steps, func(s *scenario.Step) bool {
+		return strings.HasSuffix(s.Name, "GroupHeartbeat") || strings.HasSuffix(s.Name, "ShareGroupOffsets")
+	}) {
 		return nil
 	}
 	var topics []any
@@ -100,6 +102,8 @@ func (s *Side) deleteGroups(c *wire.Conn, text string) {
 			}
 			gone = append(gone, id)
 			switch g["GroupType"] {
+			case "share":
+				s.emptyShare(c, id)
 			case "consumer":
 				s.emptyConsumer(c, id)
 			case "streams":
@@ -112,6 +116,16 @@ func (s *Side) deleteGroups(c *wire.Conn, text string) {
 	if len(gone) > 0 {
 		s.call(c, "DeleteGroups", 2, map[string]any{"GroupsNames": gone})
 	}
+}
+
+func (s *Side) emptyShare(c *wire.Conn, id string) {
+	answer, err := s.call(c, "ShareGroupDescribe", 1, map[string]any{"GroupIds": []any{id}})
+	if err != nil {
+		return
+	}
+	scenario.Visit(answer, "Groups.Members.MemberId", func(holder map[string]any, field string, _ int) {
+		s.call(c, "ShareGroupHeartbeat", 1, map[string]any{"GroupId": id, "MemberId": holder[field], "MemberEpoch": -1})
+	})
 }
 
 func (s *Side) emptyClassic(c *wire.Conn, id string) {

@@ -3,12 +3,17 @@ package group
 import (
 	"fmt"
 	"strings"
+
+	"github.com/dohle-io/dohle/coordinator/group/share"
 )
 
 // hard returns the persisted state of all groups as text, without soft state.
 func (s *State) hard() string {
 	var b strings.Builder
 	for _, id := range sortedKeys(s.groups) {
+		if g, ok := s.groups[id].(*share.Group); ok {
+			fmt.Fprintf(&b, "%s %s\n", id, hardShare(g))
+		}
 		if g := s.consumer(id); g != nil {
 			fmt.Fprintf(&b, "%s %s\n", id, hardConsumer(g))
 		}
