@@ -104,6 +104,8 @@ func (g *groupRow) explain(waits []group.Wait, now time.Time) (list []string) {
 			say(w, notReady)
 		case membership.WaitRevoke:
 			say(w, "%s must give up partitions, so that others can read them. It does at its next poll().", who)
+		case membership.WaitInitialization:
+			say(w, "New partitions are assigned as soon as the group's position in them is stored.")
 		case membership.WaitRelease:
 			say(w, "%s gets further partitions as soon as other members have given them up.", who)
 		case membership.WaitReconcile:

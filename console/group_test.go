@@ -72,6 +72,27 @@ func TestGroupsOfTheConsumerProtocolAreShownToo(t *testing.T) {
 	require.Contains(t, page, "biller 127.0.0.1 2 a-member")
 }
 
+func TestAShareGroupShowsItsStartOffsetsAndAllReaders(t *testing.T) {
+	r := start(t, 1)
+	r.topic("orders", 1, 1)
+	r.write(r.client(), recordOf("orders", 0, "", "x"), recordOf("orders", 0, "", "y"), recordOf("orders", 0, "", "z"))
+	alter := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "billing", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "orders", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1}}}}}
+	client := r.client()
+	r.until(func() bool {
+		resp, err := alter.RequestWith(t.Context(), client)
+		return err == nil && resp.ErrorCode == 0
+	})
+	for _, name := range []string{"one", "two"} {
+		join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "billing", MemberID: name, SubscribedTopicNames: []string{"orders"}}
+		_, err := join.RequestWith(t.Context(), r.client(kgo.ClientID(name)))
+		require.NoError(t, err)
+	}
+	page := r.read("/group?id=billing")
+	require.Contains(t, page, "Stable, 2 members, lag 2")
+	require.Contains(t, page, "Start offset End offset Read by orders-0 2 1 3 one, two")
+}
+
 func TestManyGroupsOfALargeTopicCostBoundedMemory(t *testing.T) {
 	r := start(t, 1)
 	r.topic("orders", 10, 1)

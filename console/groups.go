@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/dohle-io/dohle/coordinator/group"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -42,11 +41,13 @@ type member struct {
 // progress is how far a group has come in a partition.
 type progress struct {
 	protocol.TopicPartition
-	Committed int64 // offset; -1 = none
+	Committed int64 // offset, the start offset of a share group; -1 = none
 	End       int64
 	Lag       int64
-	Known     bool // End is known
-	Reader    *member
+	Known     bool      // End is known
+	Readers   []*member // several only in a share group
+
+	told bool // the coordinator has told Lag
 }
 
 func (v *visit) groups() (any, error) {
@@ -72,67 +73,15 @@ func (v *visit) listGroups(wanted func(id string) bool) (list []*groupRow) {
 	return list
 }
 
-// describe finds the members of groups.
-func (v *visit) describe(list []*groupRow) {
-	classic, consumer := map[int32]kmsg.Request{}, map[int32]kmsg.Request{}
-	byID := map[string]*groupRow{}
-	for _, g := range list {
-		byID[g.ID] = g
-		switch g.Type {
-		case "consumer":
-			req, ok := consumer[g.Coordinator].(*kmsg.ConsumerGroupDescribeRequest)
-			if !ok {
-				req = kmsg.NewPtrConsumerGroupDescribeRequest()
-				consumer[g.Coordinator] = req
-			}
-			req.Groups = append(req.Groups, g.ID)
-		case "classic", "":
-			req, ok := classic[g.Coordinator].(*kmsg.DescribeGroupsRequest)
-			if !ok {
-				req = kmsg.NewPtrDescribeGroupsRequest()
-				classic[g.Coordinator] = req
-			}
-			req.Groups = append(req.Groups, g.ID)
-		}
-	}
-	for _, resp := range ask[*kmsg.DescribeGroupsResponse](v, classic) {
-		for _, d := range resp.Groups {
-			for _, m := range d.Members {
-				partitions, _ := group.ReadAssignment(m.MemberAssignment) // none with an error: not a group of consumers
-				byID[d.Group].Members = append(byID[d.Group].Members, member{m.MemberID, m.ClientID, m.ClientHost, partitions})
-			}
-		}
-	}
-	for _, resp := range ask[*kmsg.ConsumerGroupDescribeResponse](v, consumer) {
-		for _, d := range resp.Groups {
-			for _, m := range d.Members {
-				row := member{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost}
-				for _, t := range m.Assignment.TopicPartitions {
-					for _, p := range t.Partitions {
-						row.Partitions = append(row.Partitions, protocol.TopicPartition{Topic: t.Topic, Partition: p})
-					}
-				}
-				byID[d.Group].Members = append(byID[d.Group].Members, row)
-			}
-		}
-	}
-}
-
 // measure finds the committed offsets of groups, and their lag.
 func (v *visit) measure(list []*groupRow) {
-	requests, byID := map[int32]kmsg.Request{}, map[string]*groupRow{}
-	for _, g := range list {
-		byID[g.ID] = g
-		req, ok := requests[g.Coordinator].(*kmsg.OffsetFetchRequest)
-		if !ok {
-			req = kmsg.NewPtrOffsetFetchRequest()
-			requests[g.Coordinator] = req
-		}
+	byID, img := indexGroups(list), v.b.Image()
+	v.measureShares(list, byID)
+	requests := toCoordinators(list, func(req *kmsg.OffsetFetchRequest, id string) {
 		wanted := kmsg.NewOffsetFetchRequestGroup()
-		wanted.Group = g.ID
+		wanted.Group = id
 		req.Groups = append(req.Groups, wanted)
-	}
-	img := v.b.Image()
+	}, "classic", "", "consumer", "streams")
 	for _, resp := range ask[*kmsg.OffsetFetchResponse](v, requests) {
 		for _, answer := range resp.Groups {
 			g := byID[answer.Group]
@@ -168,10 +117,31 @@ func (v *visit) measure(list []*groupRow) {
 			case !p.Known:
 				g.Unknown++
 			case p.Committed >= 0:
-				p.Lag = max(p.End-p.Committed, 0)
+				if !p.told {
+					p.Lag = max(p.End-p.Committed, 0)
+				}
 				g.Lag += p.Lag
 			case p.End > starts[p.TopicPartition]:
 				g.Fresh++
+			}
+		}
+	}
+}
+
+// measureShares finds the start offsets of share groups. Their lag leaves out the later records that they are done with.
+func (v *visit) measureShares(list []*groupRow, byID map[string]*groupRow) {
+	requests := toCoordinators(list, func(req *kmsg.DescribeShareGroupOffsetsRequest, id string) {
+		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: id})
+	}, "share")
+	for _, resp := range ask[*kmsg.DescribeShareGroupOffsetsResponse](v, requests) {
+		for _, answer := range resp.Groups {
+			g := byID[answer.GroupID]
+			for _, t := range answer.Topics {
+				for _, p := range t.Partitions {
+					if tp := (protocol.TopicPartition{Topic: t.Topic, Partition: p.Partition}); p.ErrorCode == 0 {
+						g.Offsets = append(g.Offsets, progress{TopicPartition: tp, Committed: p.StartOffset, Lag: max(p.Lag, 0), told: p.Lag >= 0})
+					}
+				}
 			}
 		}
 	}
@@ -183,11 +153,11 @@ const mostUncommitted = 100_000
 // addUncommitted adds the partitions without a committed offset, of all topics that the group reads, and finds who reads each partition. It
 // returns how many it has added, at most a number.
 func (g *groupRow) addUncommitted(img *metadata.Image, most int) (added int) {
-	readers, committed := map[protocol.TopicPartition]*member{}, map[protocol.TopicPartition]bool{}
+	readers, committed := map[protocol.TopicPartition][]*member{}, map[protocol.TopicPartition]bool{}
 	topics := map[string]bool{}
 	for i := range g.Members {
 		for _, tp := range g.Members[i].Partitions {
-			readers[tp], topics[tp.Topic] = &g.Members[i], true
+			readers[tp], topics[tp.Topic] = append(readers[tp], &g.Members[i]), true
 		}
 	}
 	for _, p := range g.Offsets {
@@ -213,7 +183,7 @@ func (g *groupRow) addUncommitted(img *metadata.Image, most int) (added int) {
 	slices.Sort(g.Topics)
 	slices.SortFunc(g.Offsets, func(a, b progress) int { return a.Compare(b.TopicPartition) })
 	for i := range g.Offsets {
-		g.Offsets[i].Reader = readers[g.Offsets[i].TopicPartition]
+		g.Offsets[i].Readers = readers[g.Offsets[i].TopicPartition]
 	}
 	return added
 }

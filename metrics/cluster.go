@@ -63,15 +63,15 @@ func (p *page) groups(ctx context.Context, b *broker.Broker) {
 		}
 	}
 	ends := b.EndOffsets(ctx, wanted)
-	classic, consumer, offsets := map[string]int{}, map[string]int{}, 0
+	type class struct {
+		kind  membership.Kind
+		state string // "" = any
+	}
+	counts, offsets := map[class]int{}, 0
 	for _, g := range groups {
 		offsets += len(g.Committed)
-		if g.Kind == membership.KindClassic {
-			classic[g.State]++
-			classic[""]++
-		} else {
-			consumer[g.State]++
-		}
+		counts[class{g.Kind, g.State}]++
+		counts[class{g.Kind, ""}]++
 		p.add(groupMembers, float64(len(g.Members)), g.ID)
 		for tp, committed := range g.Committed {
 			number := strconv.Itoa(int(tp.Partition))
@@ -86,9 +86,14 @@ func (p *page) groups(ctx context.Context, b *broker.Broker) {
 		metric id
 		state  string
 	}{{classicGroups, ""}, {preparingGroups, "PreparingRebalance"}, {completingGroups, "CompletingRebalance"}, {stableGroups, "Stable"}, {emptyGroups, "Empty"}} {
-		p.add(m.metric, float64(classic[m.state]))
+		p.add(m.metric, float64(counts[class{membership.KindClassic, m.state}]))
 	}
-	for _, state := range []string{"Empty", "Assigning", "Reconciling", "Stable"} {
-		p.add(consumerGroups, float64(consumer[state]), state)
+	byState := func(metric id, kind membership.Kind, states ...string) {
+		for _, state := range states {
+			p.add(metric, float64(counts[class{kind, state}]), state)
+		}
 	}
+	byState(consumerGroups, membership.KindConsumer, "Empty", "Assigning", "Reconciling", "Stable")
+	byState(shareGroups, membership.KindShare, "Empty", "Stable")
+	byState(streamsGroups, membership.KindStreams, "Empty", "NotReady", "Assigning", "Reconciling", "Stable")
 }

@@ -62,6 +62,8 @@ const (
 	stableGroups
 	emptyGroups
 	consumerGroups
+	shareGroups
+	streamsGroups
 	groupOffsets
 	transactions
 	groupMembers
@@ -172,6 +174,8 @@ var Table = [metricCount]Metric{
 	stableGroups:     {"kafka_coordinator_group_groupmetadatamanager_numgroupsstable", gauge, "", "Those whose members have their partitions.", "kafka.coordinator.group:type=GroupMetadataManager,name=NumGroupsStable"},
 	emptyGroups:      {"kafka_coordinator_group_groupmetadatamanager_numgroupsempty", gauge, "", "Those without members.", "kafka.coordinator.group:type=GroupMetadataManager,name=NumGroupsEmpty"},
 	consumerGroups:   {"kafka_server_group_coordinator_metrics_consumer_group_count", gauge, "state", "Groups of the newer protocol (KIP-848) that this broker coordinates.", "kafka.server:type=group-coordinator-metrics,consumer-group-count"},
+	shareGroups:      {"kafka_server_group_coordinator_metrics_share_group_count", gauge, "state", "Share groups (KIP-932) that this broker coordinates.", "kafka.server:type=group-coordinator-metrics,share-group-count"},
+	streamsGroups:    {"kafka_server_group_coordinator_metrics_streams_group_count", gauge, "state", "Streams groups (KIP-1071) that this broker coordinates.", "kafka.server:type=group-coordinator-metrics,streams-group-count"},
 	groupOffsets:     {"kafka_coordinator_group_groupmetadatamanager_numoffsets", gauge, "", "Committed offsets of all groups here.", "kafka.coordinator.group:type=GroupMetadataManager,name=NumOffsets"},
 	transactions:     {"dohle_transactions", gauge, "state", "Transactional ids that this broker coordinates. Ongoing ones have an open transaction.", "-"},
 

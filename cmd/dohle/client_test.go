@@ -6,10 +6,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/dohletest"
 )
@@ -44,6 +46,36 @@ func TestClientCommands(t *testing.T) {
 		}
 		return said
 	})
+}
+
+func TestShareGroupsAreDescribedResetAndDeleted(t *testing.T) {
+	b := dohletest.Start(t, dohletest.Topic("orders", 1))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Bootstrap()), kgo.DefaultProduceTopic("orders"))
+	require.NoError(t, err)
+	defer client.Close()
+	require.NoError(t, client.ProduceSync(t.Context(), kgo.StringRecord("a"), kgo.StringRecord("b"), kgo.StringRecord("c")).FirstErr())
+	beat := func(epoch int32) {
+		for _, id := range []string{"one", "two"} {
+			req := &kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: id, MemberEpoch: epoch, SubscribedTopicNames: []string{"orders"}}
+			require.Eventually(t, func() bool {
+				resp, err := req.RequestWith(t.Context(), client)
+				return err == nil && resp.ErrorCode == 0
+			}, time.Minute, time.Millisecond)
+		}
+	}
+	groups := func(args ...string) string {
+		_, out, errs := said(t, append(append([]string{"groups"}, args...), "-b", b.Bootstrap())...)
+		return strings.Join(strings.Fields(out+errs), " ")
+	}
+	beat(0)
+	require.Contains(t, groups("reset", "work", "-t", "orders", "--to", "1"), "members")
+	beat(-1)
+	require.Empty(t, groups("reset", "work", "-t", "orders", "--to", "1"))
+	beat(0)
+	require.Equal(t, "work (share, Stable, lag 2) TOPIC PARTITION COMMITTED END LAG MEMBER orders 0 1 3 2 one,two", groups("describe", "work"))
+	beat(-1)
+	require.Empty(t, groups("delete", "work"))
+	require.NotContains(t, groups("list"), "work")
 }
 
 func TestTheTopicDecidesHowLargeRecordsAre(t *testing.T) {

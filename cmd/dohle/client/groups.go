@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Groups is `dohle groups`.
@@ -44,21 +47,21 @@ type groupOffsets struct {
 	Committed *int64 `json:"committed"` // nil: nothing yet
 	End       int64  `json:"end_offset"`
 	Lag       int64  `json:"lag"`
-	Member    string `json:"member,omitempty"` // who reads it
+	Member    string `json:"member,omitempty"` // who reads it; in a share group several, with commas
 }
 
 // groups connects and lists all groups. The caller closes the client.
-func (s server) groups(term Terminal) (*kadm.Client, kadm.ListedGroups, error) {
-	adm, err := s.admin(term)
+func (s server) groups(term Terminal) (*kgo.Client, kadm.ListedGroups, error) {
+	cl, err := s.connect(term)
 	if err != nil {
 		return nil, nil, err
 	}
-	listed, err := adm.ListGroups(term.Ctx)
+	listed, err := kadm.NewClient(cl).ListGroups(term.Ctx)
 	if err != nil {
-		adm.Close()
+		cl.Close()
 		return nil, nil, err
 	}
-	return adm, listed, nil
+	return cl, listed, nil
 }
 
 type listGroups struct {
@@ -68,11 +71,11 @@ type listGroups struct {
 
 // Run lists the groups.
 func (c listGroups) Run(term Terminal) error {
-	adm, listed, err := c.groups(term)
+	cl, listed, err := c.groups(term)
 	if err != nil {
 		return err
 	}
-	defer adm.Close()
+	defer cl.Close()
 	var list []group
 	lines := []string{"GROUP\tTYPE\tSTATE"}
 	for _, g := range listed.Sorted() {
@@ -93,11 +96,11 @@ type describeGroups struct {
 
 // Run shows groups with members and lag.
 func (c describeGroups) Run(term Terminal) error {
-	adm, listed, err := c.groups(term)
+	cl, listed, err := c.groups(term)
 	if err != nil {
 		return err
 	}
-	defer adm.Close()
+	defer cl.Close()
 	var list []group
 	for _, name := range c.Groups {
 		l, there := listed[name]
@@ -105,10 +108,10 @@ func (c describeGroups) Run(term Terminal) error {
 			return refused("group", name, kerr.GroupIDNotFound, "")
 		}
 		g := group{Name: name, Type: l.GroupType, State: l.State}
-		if g.Members, err = members(term.Ctx, adm, l); err != nil {
+		if g.Members, err = members(term.Ctx, cl, l); err != nil {
 			return refused("group", name, err, "")
 		}
-		if err := g.measure(term.Ctx, adm); err != nil {
+		if err := g.measure(term.Ctx, kadm.NewClient(cl)); err != nil {
 			return err
 		}
 		list = append(list, g)
@@ -137,8 +140,18 @@ func (c describeGroups) Run(term Terminal) error {
 }
 
 // members asks in the way of the group's type.
-func members(ctx context.Context, adm *kadm.Client, g kadm.ListedGroup) (list []member, err error) {
-	if g.GroupType == "consumer" {
+func members(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (list []member, err error) {
+	adm := kadm.NewClient(cl)
+	switch g.GroupType {
+	case "streams":
+		return streamsMembers(ctx, cl, g)
+	case "share":
+		described, err := adm.DescribeShareGroups(ctx, g.Group)
+		for _, m := range described[g.Group].Members {
+			list = append(list, member{m.MemberID, m.ClientID, m.ClientHost, m.Assignment})
+		}
+		return list, errors.Join(err, described[g.Group].Err)
+	case "consumer":
 		described, err := adm.DescribeConsumerGroups(ctx, g.Group)
 		for _, m := range described[g.Group].Members {
 			list = append(list, member{m.MemberID, m.ClientID, m.ClientHost, m.Assignment})
@@ -158,15 +171,71 @@ func members(ctx context.Context, adm *kadm.Client, g kadm.ListedGroup) (list []
 	return list, errors.Join(err, described[g.Group].Err)
 }
 
+// streamsMembers returns the members of a streams group, with the partitions that their active tasks read.
+func streamsMembers(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (list []member, err error) {
+	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{g.Group}}).RequestWith(ctx, cl.Broker(int(g.Coordinator)))
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	d, sources := resp.Groups[0], map[string][]string{}
+	if d.Topology != nil {
+		for _, s := range d.Topology.Subtopologies {
+			sources[s.SubtopologyID] = s.SourceTopics
+			for _, t := range s.RepartitionSourceTopics {
+				sources[s.SubtopologyID] = append(sources[s.SubtopologyID], t.Topic)
+			}
+		}
+	}
+	for _, m := range d.Members {
+		assigned := kadm.TopicsSet{}
+		for _, tasks := range m.Assignment.ActiveTasks {
+			for _, topic := range sources[tasks.SubtopologyID] {
+				assigned.Add(topic, tasks.Partitions...)
+			}
+		}
+		list = append(list, member{m.MemberID, m.ClientID, m.ClientHost, assigned})
+	}
+	return list, kerr.ErrorForCode(d.ErrorCode)
+}
+
+// committed returns the committed offsets of the group. For a share group those are its start offsets, and shared has its lags.
+func (g *group) committed(ctx context.Context, adm *kadm.Client) (offsets kadm.Offsets, shared kadm.ShareOffsets, err error) {
+	if g.Type != "share" {
+		fetched, err := adm.FetchOffsets(ctx, g.Name)
+		return fetched.Offsets(), nil, err
+	}
+	described, err := adm.DescribeShareGroupOffsets(ctx, g.Name)
+	shared = described[g.Name].Offsets
+	for topic, partitions := range shared {
+		for p, o := range partitions {
+			if o.Err == nil {
+				offsets.Add(kadm.Offset{Topic: topic, Partition: p, At: o.StartOffset})
+			}
+		}
+	}
+	return offsets, shared, errors.Join(err, described[g.Name].Err)
+}
+
+// commit sets the committed offsets of the group, or the start offsets of a share group.
+func (g *group) commit(ctx context.Context, adm *kadm.Client, offsets kadm.Offsets) error {
+	if g.Type == "share" {
+		done, err := adm.AlterShareGroupOffsets(ctx, g.Name, offsets)
+		return cmp.Or(err, done.Error())
+	}
+	done, err := adm.CommitOffsets(ctx, g.Name, offsets)
+	return cmp.Or(err, done.Error())
+}
+
 // measure finds offsets and lag of each partition that the group reads or has committed. Without a commit the lag is all
 // that the partition has. A topic that has been deleted is left out.
 func (g *group) measure(ctx context.Context, adm *kadm.Client) error {
 	g.Lag = new(int64)
-	committed, err := adm.FetchOffsets(ctx, g.Name)
+	committed, shared, err := g.committed(ctx, adm)
 	if err != nil {
 		return refused("group", g.Name, err, "")
 	}
-	read := committed.Partitions()
+	read := kadm.TopicsSet{}
+	read.Merge(committed.TopicsSet())
 	reader := map[string]map[int32]string{}
 	for _, m := range g.Members {
 		read.Merge(m.assigned)
@@ -174,7 +243,7 @@ func (g *group) measure(ctx context.Context, adm *kadm.Client) error {
 			if reader[t] == nil {
 				reader[t] = map[int32]string{}
 			}
-			reader[t][p] = m.ID
+			reader[t][p] = strings.TrimPrefix(reader[t][p]+","+m.ID, ",")
 		})
 	}
 	if len(read) == 0 {
@@ -199,6 +268,9 @@ func (g *group) measure(ctx context.Context, adm *kadm.Client) error {
 			if c, there := committed.Lookup(t.Topic, p); there && c.At >= 0 {
 				o.Committed, o.Lag = &c.At, max(stop.Offset-c.At, 0)
 			}
+			if s, there := shared[t.Topic][p]; there && s.Lag >= 0 {
+				o.Lag = s.Lag // without the later records that the group is done with
+			}
 			*g.Lag += o.Lag
 			g.Offsets = append(g.Offsets, o)
 		}
@@ -220,13 +292,15 @@ func (c resetGroup) Run(term Terminal) error {
 		return err
 	}
 	defer adm.Close()
+	listed, _ := adm.ListGroups(term.Ctx) // a broker that does not answer matters only if it has this group
+	g := group{Name: c.Group, Type: listed[c.Group].GroupType}
 	topics := slices.Clone(c.Topic)
 	if len(topics) == 0 {
-		committed, err := adm.FetchOffsets(term.Ctx, c.Group)
+		committed, _, err := g.committed(term.Ctx, adm)
 		if err != nil {
 			return refused("group", c.Group, err, "")
 		}
-		if topics = committed.Partitions().Topics(); len(topics) == 0 {
+		if topics = committed.TopicsSet().Topics(); len(topics) == 0 {
 			return fmt.Errorf("group %s has committed no offsets: name the topic with --topic", c.Group)
 		}
 	}
@@ -234,11 +308,7 @@ func (c resetGroup) Run(term Terminal) error {
 	if err != nil {
 		return err
 	}
-	done, err := adm.CommitOffsets(term.Ctx, c.Group, at.Offsets())
-	if err == nil {
-		err = done.Error()
-	}
-	return refused("group", c.Group, err, "")
+	return refused("group", c.Group, g.commit(term.Ctx, adm, at.Offsets()), "")
 }
 
 type deleteGroups struct {
