@@ -457,6 +457,34 @@ func newTopic(b *dynamicBroker) string {
 	return codeName(call[*kmsg.CreateTopicsResponse](b.rpc, req).Topics[0].ErrorCode)
 }
 
+// shareBeat sends a heartbeat of a share group's member, whose topic does not exist.
+func (b *dynamicBroker) shareBeat(group, member string, epoch int32) (got *kmsg.ShareGroupHeartbeatResponse) {
+	req := &kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: []string{"missing"}}
+	eventually(b.t, patience, "the coordinator of "+group, func() bool {
+		got = call[*kmsg.ShareGroupHeartbeatResponse](b.rpc, req)
+		return !kerr.IsRetriable(kerr.ErrorForCode(got.ErrorCode))
+	})
+	return got
+}
+
+func shareHeartbeats(b *dynamicBroker) string {
+	return fmt.Sprint(b.shareBeat(b.groupOf(), "m", 0).HeartbeatIntervalMillis, " ms")
+}
+
+func silentShareMember(b *dynamicBroker) string {
+	group := b.groupOf()
+	joined := b.shareBeat(group, "m", 0)
+	time.Sleep(moment)
+	return codeName(b.shareBeat(group, "m", joined.MemberEpoch).ErrorCode)
+}
+
+// secondShareMember shows whether the second member of a share group gets a newer assignment than the first.
+func secondShareMember(b *dynamicBroker) string {
+	group := b.groupOf()
+	first, second := b.shareBeat(group, "first", 0), b.shareBeat(group, "second", 0)
+	return either(second.MemberEpoch > first.MemberEpoch, "assigned at once", "assigned later")
+}
+
 // beat sends a heartbeat of a consumer group's member; epoch 0 joins with these topics.
 func (b *dynamicBroker) beat(group, member string, epoch int32, topics ...string) *kmsg.ConsumerGroupHeartbeatResponse {
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()

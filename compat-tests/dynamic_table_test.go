@@ -68,6 +68,9 @@ func dynamicKeys() []dynamicKey {
 		{broker: "transaction.partition.verification.enable", value: "false", what: "a batch for a partition that its transaction lacks", see: unverified, want: "NONE"},
 
 		// groups
+		{group: "share.heartbeat.interval.ms", value: "300", what: "the interval that a member is told", see: shareHeartbeats, want: "300 ms"},
+		{group: "share.session.timeout.ms", value: "1000", what: "a member that was silent for 1.5 s", see: silentShareMember, want: "UNKNOWN_MEMBER_ID"},
+		{broker: "group.share.assignment.interval.ms", group: "share.assignment.interval.ms", value: "15000", what: "the second member of a group", see: secondShareMember, want: "assigned later"},
 		{group: "consumer.heartbeat.interval.ms", value: "300", what: "the interval that a member is told", see: heartbeats, want: "300 ms"},
 		{group: "consumer.session.timeout.ms", value: "1000", what: "a member that was silent for 1.5 s", see: silentMember, want: "UNKNOWN_MEMBER_ID"},
 		{broker: "group.consumer.assignment.interval.ms", group: "consumer.assignment.interval.ms", value: "15000", what: "the second member of a group", see: secondMember, want: "assigned later"},
@@ -109,7 +112,6 @@ broker share.coordinator.cached.buffer.max.bytes 600000 1
 broker group.consumer.assignor.offload.enable false x
 broker group.share.assignor.offload.enable false x
 broker group.streams.assignor.offload.enable false x
-broker group.share.assignment.interval.ms 2000 -1
 broker group.streams.assignment.interval.ms 2000 -1
 one principal.builder.class org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder com.example.Builder
 topic flush.ms 1000 -1
@@ -126,16 +128,13 @@ topic errors.deadletterqueue.group.enable true x
 group consumer.assignor.offload.enable false x
 group errors.deadletterqueue.copy.record.enable true x
 group errors.deadletterqueue.topic.name dead __dead
-group share.assignment.interval.ms 2000 -1
 group share.assignor.offload.enable false x
 group share.auto.offset.reset earliest x
 group share.delivery.count.limit 3 1
-group share.heartbeat.interval.ms 5000 1
 group share.isolation.level read_committed x
 group share.partition.max.record.locks 500 1
 group share.record.lock.duration.ms 20000 1
 group share.renew.acknowledge.enable false x
-group share.session.timeout.ms 50000 1
 group streams.assignment.interval.ms 2000 -1
 group streams.assignor.name sticky x
 group streams.assignor.offload.enable false x

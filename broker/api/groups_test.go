@@ -287,6 +287,22 @@ func TestStreamsGroupsMustBeConfiguredAndFinalized(t *testing.T) {
 	assert.Equal(t, []int16{unsupported, unsupported, unsupported}, codes("classic,streams", 0))
 }
 
+func TestShareGroupsNeedTheirFeature(t *testing.T) {
+	for level, served := range []bool{false, true} {
+		d := pictured(t, nil, &metadata.FeatureLevelRecord{Name: metadata.FeatureShareVersion, FeatureLevel: int16(level)})
+		offsets := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}}
+		for _, code := range []int16{
+			put[*kmsg.ShareGroupHeartbeatResponse](t, d, "PLAINTEXT", false, &kmsg.ShareGroupHeartbeatRequest{Version: 1}).ErrorCode,
+			put[*kmsg.ShareGroupDescribeResponse](t, d, "PLAINTEXT", false, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{"g"}}).Groups[0].ErrorCode,
+			put[*kmsg.DescribeShareGroupOffsetsResponse](t, d, "PLAINTEXT", false, offsets).Groups[0].ErrorCode,
+			put[*kmsg.AlterShareGroupOffsetsResponse](t, d, "PLAINTEXT", false, &kmsg.AlterShareGroupOffsetsRequest{}).ErrorCode,
+			put[*kmsg.DeleteShareGroupOffsetsResponse](t, d, "PLAINTEXT", false, &kmsg.DeleteShareGroupOffsetsRequest{}).ErrorCode,
+		} {
+			assert.Equal(t, served, code != kerr.UnsupportedVersion.Code)
+		}
+	}
+}
+
 func (s *seenGroups) JoinGroup(_ context.Context, _ group.Caller, req *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	s.join = req
 	resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
