@@ -93,6 +93,21 @@ func TestAShareGroupShowsItsStartOffsetsAndAllReaders(t *testing.T) {
 	require.Contains(t, page, "Start offset End offset Read by orders-0 2 1 3 one, two")
 }
 
+func TestAStreamsGroupShowsWhatItsTasksRead(t *testing.T) {
+	r := start(t, 1)
+	r.topic("orders", 2, 1)
+	client, none := r.client(kgo.ClientID("biller")), []kmsg.TaskIDs{}
+	join := &kmsg.StreamsGroupHeartbeatRequest{Group: "billing", MemberID: "a-member", RebalanceTimeoutMillis: 30_000, ProcessID: new("p"),
+		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}}}}
+	r.until(func() bool {
+		client.Request(t.Context(), &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}})
+		resp, err := join.RequestWith(t.Context(), client)
+		return err == nil && len(resp.ActiveTasks) > 0
+	})
+	require.Contains(t, r.read("/group?id=billing"), "orders-0 none 0 biller orders-1 none 0 biller")
+}
+
 func TestManyGroupsOfALargeTopicCostBoundedMemory(t *testing.T) {
 	r := start(t, 1)
 	r.topic("orders", 10, 1)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator/group"
+	"github.com/dohle-io/dohle/coordinator/group/streams/topology"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -73,7 +74,7 @@ func (v *visit) describe(list []*groupRow) {
 		for _, d := range resp.Groups {
 			for _, m := range d.Members {
 				row := byID[d.Group].add(m.MemberID, m.ClientID, m.ClientHost)
-				row.runs(m.Assignment.ActiveTasks, d.Topology)
+				row.Partitions = topology.ReadBy(d.Topology, m.Assignment.ActiveTasks)
 			}
 		}
 	}
@@ -88,22 +89,5 @@ func (g *groupRow) add(id, clientID, host string) *member {
 func (m *member) reads(topic string, partitions []int32) {
 	for _, p := range partitions {
 		m.Partitions = append(m.Partitions, protocol.TopicPartition{Topic: topic, Partition: p})
-	}
-}
-
-// runs adds the partitions that tasks of a streams group read.
-func (m *member) runs(tasks []kmsg.TaskIDs, topology *kmsg.StreamsGroupDescribeResponseGroupTopology) {
-	if topology == nil {
-		return
-	}
-	for _, s := range topology.Subtopologies {
-		if i := slices.IndexFunc(tasks, func(t kmsg.TaskIDs) bool { return t.SubtopologyID == s.SubtopologyID }); i >= 0 {
-			for _, topic := range s.SourceTopics {
-				m.reads(topic, tasks[i].Partitions)
-			}
-			for _, t := range s.RepartitionSourceTopics {
-				m.reads(t.Topic, tasks[i].Partitions)
-			}
-		}
 	}
 }

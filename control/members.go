@@ -53,24 +53,25 @@ func (c *Control) unloaded() string {
 	return ""
 }
 
-// joinAgain makes a member of a consumer group join anew whose group was there before the brokers got another state. Apache Kafka's
+// joinAgain makes a member join anew whose group was there before the brokers got another state. Apache Kafka's
 // answer to the member of a group that does not exist is an error after which clients give up.
 func joinAgain(a server.Answer) server.Answer {
+	replace := func(code *int16) {
+		if *code == kerr.GroupIDNotFound.Code {
+			*code = kerr.UnknownMemberID.Code
+		}
+	}
 	switch resp := a.Response().(type) {
 	case *kmsg.ConsumerGroupHeartbeatResponse:
-		if resp.ErrorCode == kerr.GroupIDNotFound.Code {
-			resp.ErrorCode = kerr.UnknownMemberID.Code
-		}
+		replace(&resp.ErrorCode)
+	case *kmsg.ShareGroupHeartbeatResponse:
+		replace(&resp.ErrorCode)
 	case *kmsg.StreamsGroupHeartbeatResponse:
-		if resp.ErrorCode == kerr.GroupIDNotFound.Code {
-			resp.ErrorCode = kerr.UnknownMemberID.Code
-		}
+		replace(&resp.ErrorCode)
 	case *kmsg.OffsetCommitResponse:
 		for _, t := range resp.Topics {
 			for i := range t.Partitions {
-				if t.Partitions[i].ErrorCode == kerr.GroupIDNotFound.Code {
-					t.Partitions[i].ErrorCode = kerr.UnknownMemberID.Code
-				}
+				replace(&t.Partitions[i].ErrorCode)
 			}
 		}
 	}

@@ -112,6 +112,7 @@ const (
 	laneHeartbeat       // BrokerRegistration, BrokerHeartbeat: the controller ties a session to their connection
 	laneEnvelope        // forwarded requests: wait for a commit
 	laneMarkers         // WriteTxnMarkers: waits for replicas
+	laneShareLag        // DescribeShareGroupOffsets: the other side asks further brokers, perhaps over our default lane
 	laneShareState      // requests to a share coordinator: wait for replicas; the first of shareStateLanes
 )
 
@@ -133,6 +134,8 @@ func laneOf(key int16) lane {
 		return laneMarkers
 	case 83, 84, 85, 86, 87:
 		return laneShareState
+	case 90:
+		return laneShareLag
 	}
 	return laneDefault
 }

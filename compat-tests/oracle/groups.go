@@ -103,11 +103,11 @@ func (s *Side) deleteGroups(c *wire.Conn, text string) {
 			gone = append(gone, id)
 			switch g["GroupType"] {
 			case "share":
-				s.emptyShare(c, id)
+				s.emptyByHeartbeats(c, "ShareGroup", 1, id)
 			case "consumer":
 				s.emptyConsumer(c, id)
 			case "streams":
-				s.emptyStreams(c, id)
+				s.emptyByHeartbeats(c, "StreamsGroup", 0, id)
 			default:
 				s.emptyClassic(c, id)
 			}
@@ -116,16 +116,6 @@ func (s *Side) deleteGroups(c *wire.Conn, text string) {
 	if len(gone) > 0 {
 		s.call(c, "DeleteGroups", 2, map[string]any{"GroupsNames": gone})
 	}
-}
-
-func (s *Side) emptyShare(c *wire.Conn, id string) {
-	answer, err := s.call(c, "ShareGroupDescribe", 1, map[string]any{"GroupIds": []any{id}})
-	if err != nil {
-		return
-	}
-	scenario.Visit(answer, "Groups.Members.MemberId", func(holder map[string]any, field string, _ int) {
-		s.call(c, "ShareGroupHeartbeat", 1, map[string]any{"GroupId": id, "MemberId": holder[field], "MemberEpoch": -1})
-	})
 }
 
 func (s *Side) emptyClassic(c *wire.Conn, id string) {
@@ -142,10 +132,10 @@ func (s *Side) emptyClassic(c *wire.Conn, id string) {
 	}
 }
 
-func (s *Side) emptyStreams(c *wire.Conn, id string) {
-	answer, _ := s.call(c, "StreamsGroupDescribe", 0, map[string]any{"GroupIds": []any{id}})
+func (s *Side) emptyByHeartbeats(c *wire.Conn, kind string, version int16, id string) {
+	answer, _ := s.call(c, kind+"Describe", version, map[string]any{"GroupIds": []any{id}})
 	scenario.Visit(answer, "Groups.Members.MemberId", func(holder map[string]any, field string, _ int) {
-		s.call(c, "StreamsGroupHeartbeat", 0, map[string]any{"GroupId": id, "MemberId": holder[field], "MemberEpoch": -1})
+		s.call(c, kind+"Heartbeat", version, map[string]any{"GroupId": id, "MemberId": holder[field], "MemberEpoch": -1})
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package group is the group coordinator: classic groups, consumer groups (KIP-848) and their committed offsets. It is
+// Package group is the group coordinator: classic, consumer, share and streams groups, and committed offsets. It is
 // a state machine on each partition of __consumer_offsets.
 //
 // Package broker/api calls a Coordinator, one method per request; package broker tells it which partitions this node
@@ -12,7 +12,7 @@
 //	state.go, replay.go    the state of a partition and its records
 //	kinds.go               the table of the kinds of group
 //	classic*.go            classic groups, one file per request or step
-//	consumer.go            the requests of consumer groups
+//	consumer.go, share.go, streams.go   the requests of the other kinds
 //	migration.go           conversion between classic and consumer groups
 //	offset*.go             committed offsets
 //	list.go, describe.go, delete.go   administration of groups
@@ -27,9 +27,9 @@
 //   - No partition is assigned to two members of a consumer group: one member gives it up before another gets it.
 //   - A group exists when it has a record, or while a classic member waits to join.
 //
-// Goroutines and locks: none; coordinator.Shards calls one method at a time.
+// Goroutines and locks: only those of package share; coordinator.Shards calls one method at a time.
 //
 // KIPs: 345 (static members), 394 (member id required), 429 (cooperative rebalance), 447 (stable offsets), 496
 // (OffsetDelete), 518 (group states), 559 (protocol names), 709 (many groups), 800 (reasons), 848 (consumer groups),
-// 1071 (its record types are skipped), 1082 (member ids made by clients), 1251 (assignment epochs).
+// 932 (share groups), 1071 (streams groups), 1082 (member ids made by clients), 1251 (assignment epochs).
 package group

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator/group/streams/topology"
 )
 
 // Groups is `dohle groups`.
@@ -177,21 +179,11 @@ func streamsMembers(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (li
 	if err != nil || len(resp.Groups) == 0 {
 		return nil, err
 	}
-	d, sources := resp.Groups[0], map[string][]string{}
-	if d.Topology != nil {
-		for _, s := range d.Topology.Subtopologies {
-			sources[s.SubtopologyID] = s.SourceTopics
-			for _, t := range s.RepartitionSourceTopics {
-				sources[s.SubtopologyID] = append(sources[s.SubtopologyID], t.Topic)
-			}
-		}
-	}
+	d := resp.Groups[0]
 	for _, m := range d.Members {
 		assigned := kadm.TopicsSet{}
-		for _, tasks := range m.Assignment.ActiveTasks {
-			for _, topic := range sources[tasks.SubtopologyID] {
-				assigned.Add(topic, tasks.Partitions...)
-			}
+		for _, tp := range topology.ReadBy(d.Topology, m.Assignment.ActiveTasks) {
+			assigned.Add(tp.Topic, tp.Partition)
 		}
 		list = append(list, member{m.MemberID, m.ClientID, m.ClientHost, assigned})
 	}
