@@ -96,7 +96,7 @@ func TestAShareGroupShowsItsStartOffsetsAndAllReaders(t *testing.T) {
 func TestAStreamsGroupShowsWhatItsTasksRead(t *testing.T) {
 	r := start(t, 1)
 	r.topic("orders", 2, 1)
-	client, none := r.client(kgo.ClientID("biller")), []kmsg.TaskIDs{}
+	client, none := r.client(kgo.ClientID("biller"), kgo.MaxVersions(nil)), []kmsg.TaskIDs{}
 	join := &kmsg.StreamsGroupHeartbeatRequest{Group: "billing", MemberID: "a-member", RebalanceTimeoutMillis: 30_000, ProcessID: new("p"),
 		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}}}}

@@ -78,6 +78,24 @@ func TestShareGroupsAreDescribedResetAndDeleted(t *testing.T) {
 	require.NotContains(t, groups("list"), "work")
 }
 
+func TestStreamsGroupsAreDescribed(t *testing.T) {
+	b := dohletest.Start(t, dohletest.Topic("orders", 1))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Bootstrap()), kgo.MaxVersions(nil))
+	require.NoError(t, err)
+	defer client.Close()
+	none := []kmsg.TaskIDs{}
+	join := &kmsg.StreamsGroupHeartbeatRequest{Group: "billing", MemberID: "a-member", RebalanceTimeoutMillis: 30_000, ProcessID: new("p"),
+		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}}}}
+	require.Eventually(t, func() bool {
+		client.Request(t.Context(), &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}})
+		resp, err := join.RequestWith(t.Context(), client)
+		return err == nil && len(resp.ActiveTasks) > 0
+	}, time.Minute, time.Millisecond)
+	_, out, errs := said(t, "groups", "describe", "billing", "-b", b.Bootstrap())
+	require.Equal(t, "billing (streams, Stable, lag 0) TOPIC PARTITION COMMITTED END LAG MEMBER orders 0 - 0 0 a-member", strings.Join(strings.Fields(out+errs), " "))
+}
+
 func TestTheTopicDecidesHowLargeRecordsAre(t *testing.T) {
 	b := dohletest.Start(t, dohletest.Topic("orders", 1, "max.message.bytes", "2000000"), dohletest.Topic("small", 1, "max.message.bytes", "100000"))
 	produce := func(topic string, lines ...string) string {
