@@ -2,7 +2,6 @@ package compat
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -107,10 +106,11 @@ func shareDelays(t *testing.T, n *node, round int) []time.Duration {
 		first := time.Now().Add(time.Second) // the members have joined by then
 		for i := range delays {
 			time.Sleep(time.Until(first.Add(time.Duration(i) * time.Millisecond)))
-			p.Produce(t.Context(), kgo.SliceRecord(binary.BigEndian.AppendUint64(nil, uint64(time.Since(zero)))), nil)
+			p.Produce(t.Context(), kgo.SliceRecord([]byte(time.Since(zero).String())), nil)
 		}
 	}, func(r *kgo.Record) {
-		delays[r.Offset] = time.Since(zero) - time.Duration(binary.BigEndian.Uint64(r.Value))
+		sent, _ := time.ParseDuration(string(r.Value))
+		delays[r.Offset] = time.Since(zero) - sent
 	})
 	slices.Sort(delays)
 	return delays

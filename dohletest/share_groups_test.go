@@ -23,7 +23,7 @@ import (
 
 var (
 	jobs        = dohletest.Topic("jobs", 1)
-	letterTopic = dohletest.Topic("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
+	letterTopic = dohletest.Topic("dlq.jobs", 1, "errors.deadletterqueue.group.enable", "true")
 	withLetters = []string{"errors.deadletterqueue.topic.name", "dlq.jobs", "errors.deadletterqueue.copy.record.enable", "true"}
 )
 
@@ -142,7 +142,7 @@ func TestShareGroupsSkipWhatIsAbortedOrDeleted(t *testing.T) {
 
 func TestDeadLettersFitTheirTopic(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
-		b := dohletest.Start(t, dohletest.Net(n), dohletest.Topic("jobs", 1, "max.message.bytes=100000"),
+		b := dohletest.Start(t, dohletest.Net(n), dohletest.Topic("jobs", 1, "max.message.bytes", "100000"),
 			dohletest.Config("message.max.bytes", "2000"), dohletest.Config("errors.deadletterqueue.auto.create.topics.enable", "true"))
 		w := newWorker(t, b, 1, shareJobs(t, b, 0, withLetters...), "a")
 		c := client(t, b, kgo.DefaultProduceTopic("jobs"))

@@ -2,6 +2,7 @@ package inflight
 
 import (
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/dohle-io/dohle/coordinator/sharestate"
@@ -159,19 +160,21 @@ func (a *acquisition) again(runs []run) {
 	if a.Exact {
 		most = a.most - a.count
 	}
-	for i := range runs {
-		if r := &runs[i]; r.available() && r.Deliveries >= suspect {
-			if a.most = 0; a.count > 0 {
-				return
-			}
-			b.split = true
-			most = min(most, max(1, (b.last-b.first+1)>>(r.Deliveries-suspect+1)))
-			break
+	firstSuspect := slices.IndexFunc(runs, func(r run) bool { return r.available() && r.Deliveries >= suspect })
+	if firstSuspect >= 0 {
+		if a.most = 0; a.count > 0 {
+			return
 		}
+		b.split = true
 	}
-	for _, r := range runs {
+	for i, r := range runs {
 		if !r.available() {
 			continue
+		}
+		if i == firstSuspect { // as in Apache Kafka, a portion that is exceeded already does not count
+			if portion := max(1, (b.last-b.first+1)>>(r.Deliveries-suspect+1)); portion > a.count {
+				most = min(most, portion)
+			}
 		}
 		if limit > 2 && r.Deliveries == limit-1 {
 			most = 1
