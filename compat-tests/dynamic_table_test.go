@@ -105,8 +105,6 @@ broker remote.log.manager.expiration.thread.pool.size 12 100
 broker remote.log.manager.fetch.max.bytes.per.second 1000000 0
 broker remote.log.manager.follower.thread.pool.size 3 100
 broker remote.log.reader.threads 12 100
-broker errors.deadletterqueue.auto.create.topics.enable true x
-broker errors.deadletterqueue.topic.name.prefix dead.
 broker group.coordinator.cached.buffer.max.bytes 600000 1
 broker share.coordinator.cached.buffer.max.bytes 600000 1
 broker group.consumer.assignor.offload.enable false x
@@ -124,17 +122,8 @@ topic remote.copy.lag.ms 1000 -2
 topic remote.log.copy.disable true x
 topic remote.log.delete.on.disable true x
 topic remote.storage.enable false true
-topic errors.deadletterqueue.group.enable true x
 group consumer.assignor.offload.enable false x
-group errors.deadletterqueue.copy.record.enable true x
-group errors.deadletterqueue.topic.name dead __dead
 group share.assignor.offload.enable false x
-group share.auto.offset.reset earliest x
-group share.delivery.count.limit 3 1
-group share.isolation.level read_committed x
-group share.partition.max.record.locks 500 1
-group share.record.lock.duration.ms 20000 1
-group share.renew.acknowledge.enable false x
 group streams.assignment.interval.ms 2000 -1
 group streams.assignor.name sticky x
 group streams.assignor.offload.enable false x
@@ -164,5 +153,5 @@ group streams.session.timeout.ms 50000 1
 		}
 		keys = append(keys, k)
 	}
-	return keys
+	return append(keys, deliveryKeys()...)
 }

@@ -16,7 +16,7 @@ var (
 )
 
 // servers are the commands that run until they are ended, with what they print when they serve.
-var servers = map[string]string{"dohle serve": "Kafka Server started", "prometheus": "Server is ready to receive web requests"}
+var servers = map[string]string{"dohle serve": "Kafka Server started", "dohle dev": "Kafka Server started", "prometheus": "Server is ready to receive web requests"}
 
 func TestTheSecurityPageWorks(t *testing.T) {
 	page := readPage(t, "security.md", "\n## Three nodes\n")
@@ -107,4 +107,9 @@ func prints(t *testing.T, dir, command, want string) {
 			t.Fatalf("$ %s\ndoes not print %q, but\n%s", command, line, out)
 		}
 	}
+}
+
+func TestTheShareGroupsPageWorks(t *testing.T) {
+	page := readPage(t, "share-groups.md", "\n## What happens to a record\n")
+	follow(t, strings.ReplaceAll(page, "9092", fmt.Sprint(freePorts(t, 1)[0])), 8)
 }

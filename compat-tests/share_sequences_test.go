@@ -35,10 +35,10 @@ func TestRandomShareSessionsAsKafka(t *testing.T) {
 	}
 }
 
-// queueAtZero lets a share group begin partition 0 of a topic at offset 0. It returns the topic's id.
-func queueAtZero(r rpc, group, topic string) (id [16]byte) {
+// beginQueue lets a share group begin partition 0 of a topic at an offset. It returns the topic's id.
+func beginQueue(r rpc, group, topic string, offset int64) (id [16]byte) {
 	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
-	req.GroupID, req.Topics = group, []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: topic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}
+	req.GroupID, req.Topics = group, []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}}}
 	eventually(r.t, patience, "the share group has its offset", func() bool {
 		resp, err := req.RequestWith(r.t.Context(), r.client)
 		if err != nil || resp.ErrorCode != 0 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
@@ -66,7 +66,7 @@ func randomShareSessions(t *testing.T, n *node, seed uint64) (lines []string) {
 		_, code := old.append(name, batchOf(-1, -1, -1, make([]string, 1+random.IntN(12))...))
 		must(t, kerr.ErrorForCode(code))
 	}
-	id := queueAtZero(r, name, name)
+	id := beginQueue(r, name, name, 0)
 	type held struct {
 		member      int
 		first, last int64

@@ -67,7 +67,7 @@ func speedProducer(t *testing.T, n *node, topic string, opt kgo.Opt) *kgo.Client
 // consumeShared lets a new group of eight accept a number of records, and returns the time from the first to the last.
 func consumeShared(t *testing.T, n *node, topic string, round, records int, meanwhile func(), each func(*kgo.Record)) time.Duration {
 	group := fmt.Sprint(topic, "-", round)
-	queueAtZero(newestRPC(t, n), group, topic)
+	beginQueue(newestRPC(t, n), group, topic, 0)
 	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer done()
 	var members sync.WaitGroup

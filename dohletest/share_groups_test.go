@@ -99,6 +99,19 @@ func TestShareSessionsAreLimitedAndEndWithTheirConnection(t *testing.T) {
 	})
 }
 
+func TestAMemberThatComesBackObeysOffsetsThatWereResetMeanwhile(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), jobs)
+		w := newWorker(t, b, 1, shareJobs(t, b, 0), "a")
+		write(t, b, "jobs", 2)
+		require.Equal(t, "0-1#1", w.fetch())
+		w.epoch = -1 // it closes the session and keeps its connection
+		require.NoError(t, w.acknowledge(inflight.Accept, 0, 1))
+		shareJobs(t, b, 1)
+		require.Equal(t, "1-1#1", w.fetch())
+	})
+}
+
 func TestAQuotaCostsNoDeliveries(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
 		b := dohletest.Start(t, dohletest.Net(n), jobs)

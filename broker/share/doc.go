@@ -2,7 +2,7 @@
 // for the partitions that this broker leads. Who is a member is decided elsewhere, by coordinator/group/share.
 //
 // A share partition is one partition for one group. It is loaded from the share coordinator when a member first asks
-// for it, and dropped when the leadership ends or the last connection of the group closes.
+// for it, and dropped with the leadership or the last session of the group.
 //
 //	request.go       what both requests begin with
 //	sessions.go      which partitions a member fetches; its locks end with its session

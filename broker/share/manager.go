@@ -77,8 +77,14 @@ type group struct {
 	lastConn   uint64 // the connection of the session that ended last; 0 = it is closed
 }
 
-// unused reports whether the group's partitions may be dropped.
-func (g *group) unused() bool { return len(g.sessions) == 0 && g.lastConn == 0 }
+// setLastConn changes lastConn. Without sessions, the group's partitions check whether they are still needed.
+func (g *group) setLastConn(conn uint64) {
+	if g.lastConn = conn; len(g.sessions) == 0 {
+		for _, p := range g.partitions {
+			p.work.send()
+		}
+	}
+}
 
 // settings is the configuration of a group in one metadata image.
 type settings struct {

@@ -117,8 +117,9 @@ func updated(entries []entry, req *kmsg.ShareFetchRequest) []entry {
 }
 
 func (m *Manager) removeLocked(s *session) {
-	s.closed, s.group.lastConn = true, s.conn
+	s.closed = true
 	delete(s.group.sessions, s.member)
+	s.group.setLastConn(s.conn)
 	m.sessions--
 	m.forgetLocked(s.group)
 }
@@ -167,13 +168,8 @@ func (m *Manager) Disconnected(conn uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, g := range m.groups {
-		if g.lastConn != conn {
-			continue
-		}
-		if g.lastConn = 0; g.unused() {
-			for _, p := range g.partitions {
-				p.work.send()
-			}
+		if g.lastConn == conn {
+			g.setLastConn(0)
 		}
 	}
 }
