@@ -18,6 +18,7 @@ import (
 	"github.com/dohle-io/dohle/broker/produce"
 	"github.com/dohle-io/dohle/broker/replica"
 	"github.com/dohle-io/dohle/broker/server"
+	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/broker/telemetry"
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator/sharestate"
@@ -65,6 +66,7 @@ func newDataRig(t testing.TB, fs vfs.FS, dir string, props map[string]string) *d
 	r.h = &Handlers{NodeID: 1, Clock: clocks.Real, Loggers: loggers.New(zerolog.Nop()), Replicas: m, ProducerIDs: NewIDBlocks(1, 0, func() int64 { return 100 }, allocateFrom1000),
 		Fetch: fetch.NewHandler(m, file, clocks.Real, rand.New(rand.NewPCG(3, 4)), zerolog.Nop()), Produce: produce.NewHandler(m, noTransactions{}, clocks, zerolog.Nop())}
 	r.h.ShareGroups = leaderless(file).Shares()
+	r.h.Shares = share.New(share.Options{Replicas: m, Clocks: clocks})
 	r.h.ShareCoordinator = sharestate.New(sharestate.Options{Config: file, Clocks: clocks})
 	r.h.Transactions, r.h.Rand, r.h.Telemetry = noneCoordinated(file), NewSharedRand(rand.New(rand.NewPCG(5, 6))), telemetry.NewReceiver(clocks.Real, codecs, 1<<20)
 	r.apply(brokerRecord(1), brokerRecord(2), brokerRecord(3))
