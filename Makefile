@@ -12,7 +12,7 @@ COMPAT        := cd compat-tests && $(GO) run ./cmd/compat
 FUZZTIME      ?= 30s
 
 # Tests of compat that take long for what they find: LONG=1 runs them, or RUN with a name.
-SLOW := ^(TestEcosystem|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestOthersFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters|TestShareGroupSpeed|TestRandomShareSessionsAsKafka|TestTheShareGroupsPageWorks)$$
+SLOW := ^(TestEcosystem|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestKafkaShareToolsPrintTheSame|TestShareGroupsContinueOnTheOtherBroker|TestShareGroupsInAMixedCluster|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestOthersFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters|TestShareGroupSpeed|TestRandomShareSessionsAsKafka|TestTheShareGroupsPageWorks)$$
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -85,6 +85,9 @@ histories: ## one log driven from many goroutines, its history checked, with the
 chaos: build ## kill and suspend the brokers of a cluster under load, and under transactions (KILLS=n, SEED=n; BROKER=kafka or mixed)
 	cd compat-tests && KILLS=$(or $(KILLS),100) $(GO) test -count 1 -timeout 60m -run 'ClusterFaults|TestTransactionsStayWhole' -v .
 
+shares: build ## kill and pause the members and brokers of a share group, and check its history (EPISODES=n, SEED=n; BROKER=kafka or mixed)
+	cd compat-tests && EPISODES=$(or $(EPISODES),60) $(GO) test -count 1 -timeout 60m -run TestShareGroupsUnderFaults -v .
+
 rolling: build ## replace the brokers of a cluster under load one by one, from EARLIER=a-binary to this build and back
 	cd compat-tests && EARLIER=$(abspath $(EARLIER)) $(GO) test -count 1 -timeout 20m -run TestAClusterRollsToThisReleaseAndBack -v .
 
@@ -117,4 +120,4 @@ fuzz: ## every fuzz target for FUZZTIME (30s each)
 	@for p in $$($(GO) list ./...); do for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
 	  echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
-.PHONY: chaos clients console ecosystem help run build image keep-directory rolling release test lint systems bench fuzz compat kafka oracle compatibility sweep sim groups compaction histories kills stress generate
+.PHONY: shares chaos clients console ecosystem help run build image keep-directory rolling release test lint systems bench fuzz compat kafka oracle compatibility sweep sim groups compaction histories kills stress generate

@@ -27,28 +27,48 @@ func TestFranzGroupSuite(t *testing.T) {
 			}
 			// The test of regular expressions reads __consumer_offsets, too, and fails if the others write there meanwhile.
 			for _, tests := range []string{"Test848RegexBrokerResolves", "TestGroupETL|TestGroupSimple|TestTxnEtl|TestUnknownGroupOffsetFetchPinned"} {
-				var out []byte
-				var err error
-				for range 3 { // TestGroupSimple skips a part if it begins before another test has asked for the broker's versions
-					cmd := exec.Command("go", "test", "-count", "1", "-timeout", "20m", "-v", "-run", "^("+tests+")$", "github.com/twmb/franz-go/pkg/kgo")
-					cmd.Env = append(os.Environ(), "KGO_SEEDS="+strings.Join(seeds, ","), fmt.Sprintf("KGO_TEST_RF=%d", run.brokers), "KGO_TEST_RECORDS="+records, fmt.Sprintf("KGO_TEST_CHAOS=%d", run.chaos))
-					if out, err = cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- SKIP") {
-						break
-					}
-				}
-				for line := range strings.Lines(string(out)) {
-					if strings.Contains(line, "--- ") || strings.HasPrefix(line, "ok ") {
-						t.Log(strings.TrimRight(line, "\n"))
-					}
-				}
-				if err != nil {
-					t.Errorf("%v\n%s", err, lastLines(string(out), 80))
-				}
-				if strings.Contains(string(out), "--- SKIP") {
-					t.Error("a test was skipped")
-				}
+				franzTests(t, tests, seeds, records, run.chaos)
 			}
 		})
+	}
+}
+
+// franz-go's own tests of share groups, with one broker and with three. LONG=1 adds a network with simulated failures.
+func TestFranzShareSuite(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		t.Run(fmt.Sprintf("brokers=%d", brokers), func(t *testing.T) {
+			t.Parallel() // they wait most of the time
+			const tests = "TestShareGroup.*|TestConsumeRegexShareSkipsInternal"
+			seeds := strings.Split(shareCluster(t, nil, slices.Repeat([]starter{startDohle}, brokers)...).bootstrap(), ",")
+			franzTests(t, tests, seeds, "20000", 0)
+			if long {
+				franzTests(t, tests, seeds, "200000", 1)
+			}
+		})
+	}
+}
+
+// franzTests runs those of franz-go's tests that match a pattern. None may fail or be skipped.
+func franzTests(t *testing.T, tests string, seeds []string, records string, chaos int) {
+	var out []byte
+	var err error
+	for range 3 { // TestGroupSimple skips a part if it begins before another test has asked for the broker's versions
+		cmd := exec.Command("go", "test", "-count", "1", "-timeout", "20m", "-v", "-run", "^("+tests+")$", "github.com/twmb/franz-go/pkg/kgo")
+		cmd.Env = append(os.Environ(), "KGO_SEEDS="+strings.Join(seeds, ","), fmt.Sprintf("KGO_TEST_RF=%d", len(seeds)), "KGO_TEST_RECORDS="+records, fmt.Sprintf("KGO_TEST_CHAOS=%d", chaos))
+		if out, err = cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- SKIP") {
+			break
+		}
+	}
+	for line := range strings.Lines(string(out)) {
+		if strings.Contains(line, "--- ") || strings.HasPrefix(line, "ok ") {
+			t.Log(strings.TrimRight(line, "\n"))
+		}
+	}
+	if err != nil {
+		t.Errorf("%v\n%s", err, lastLines(string(out), 80))
+	}
+	if strings.Contains(string(out), "--- SKIP") {
+		t.Error("a test was skipped")
 	}
 }
 

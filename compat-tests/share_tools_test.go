@@ -1,0 +1,140 @@
+package compat
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Kafka's tools for share groups print the same for both brokers, with each of their options.
+func TestKafkaShareToolsPrintTheSame(t *testing.T) {
+	pair := toolPair{dir: t.TempDir(), kafka: prepareShareGroups(t, startKafka), dohle: prepareShareGroups(t, startDohle)}
+	for name, text := range map[string]string{"reset.csv": "lines,0,3\n", "client": "client.id=from-a-file\n", "format": "print.key=true\n",
+		"explicit": "share.acknowledgement.mode=explicit\n"} {
+		must(t, os.WriteFile(filepath.Join(pair.dir, name), []byte(text), 0o600))
+	}
+	// ask runs a tool with each line of arguments. It must fail with those that begin with !.
+	ask := func(a asked, lines string) {
+		common := "--bootstrap-server {B} " + a.args + " "
+		for line := range strings.Lines(strings.TrimSpace(lines)) {
+			line, a.fail = strings.CutPrefix(strings.TrimSpace(line), "! ")
+			a.args = common + line
+			pair.ask(t, a)
+		}
+	}
+	groups := asked{tool: "consumer.group.ShareGroupCommand", any: true}
+	ask(asked{tool: "GroupsCommand", args: "--list", any: true}, "--share\n--group-type share\n--protocol share\n--consumer")
+	ask(groups, `
+		--list
+		--list --state
+		--list --state Empty
+		--list --state stable,dead --timeout 60000 --command-config {D}/client
+		--describe --group live
+		--describe --group live --offsets --verbose
+		--describe --group live --members
+		--describe --group live --members --verbose
+		--describe --group live --state
+		--describe --group live --state --verbose
+		--describe --group gone --group live
+		--describe --group gone --members
+		--describe --group gone --state --verbose
+		--describe --all-groups
+		--describe --all-groups --members
+		--describe --all-groups --state
+		--describe --group missing
+		--describe --group classic --state
+		! --reset-offsets --group live --topic lines --to-earliest --execute
+		--reset-offsets --group classic --topic lines --to-earliest --execute
+		--reset-offsets --group gone --topic lines --to-earliest --dry-run
+		--reset-offsets --group gone --topic lines --to-current --execute
+		--reset-offsets --group gone --topic lines --to-earliest --execute
+		--describe --group gone --verbose
+		--reset-offsets --group gone --topic lines --topic wide:0,2 --to-latest --execute
+		--describe --group gone --verbose
+		--reset-offsets --group gone --topic lines --to-offset 999 --execute
+		--reset-offsets --group gone --topic lines --to-offset 2 --execute
+		--reset-offsets --group gone --topic lines --to-datetime 2020-01-01T00:00:04.000Z --execute
+		--reset-offsets --group gone --from-file {D}/reset.csv --execute
+		--reset-offsets --group gone --all-topics --to-current --export --dry-run
+		--reset-offsets --group gone --all-topics --to-earliest --execute
+		--reset-offsets --group gone --topic missing --to-earliest --execute
+		--reset-offsets --group never-was --topic wide --to-earliest --execute
+		--describe --group never-was
+		--describe --group never-was --state --verbose
+		--delete-offsets --group gone --topic wide
+		--delete-offsets --group gone --topic wide --topic missing
+		--delete-offsets --group live --topic lines
+		--delete-offsets --group missing --topic lines
+		--delete-offsets --group classic --topic lines
+		--describe --group gone
+		--delete --group live
+		--delete --group missing
+		--delete --group classic
+		--delete --group gone
+		--delete --all-groups
+		--list --state`)
+
+	const deserializer = "org.apache.kafka.common.serialization.StringDeserializer"
+	ask(asked{tool: "consumer.ConsoleShareConsumer", args: "--topic lines"}, `
+		--timeout-ms 3000
+		--group c1 --max-messages 10
+		--group c1 --timeout-ms 3000
+		--group c2 --max-messages 20 --release --formatter-property print.delivery=true --formatter-property print.offset=true
+		--group c3 --max-messages 10 --reject --formatter-config {D}/format --command-config {D}/client
+		--group c4 --max-messages 4 --command-property max.poll.records=2 --command-property share.acquire.mode=record_limit
+		--group c4 --max-messages 6 --property print.timestamp=true --property print.epoch=true --consumer-config {D}/client
+		--group c5 --max-messages 10 --reject-message-on-error --value-deserializer org.apache.kafka.common.serialization.LongDeserializer
+		--group c6 --max-messages 10 --formatter org.apache.kafka.tools.consumer.NoOpMessageFormatter --enable-systest-events
+		--group c7 --max-messages 10 --consumer-property client.id=x --formatter-property print.key=true --key-deserializer `+deserializer)
+	ask(asked{tool: "VerifiableShareConsumer", args: "--topic lines --max-messages 10", mask: []*regexp.Regexp{regexp.MustCompile(`"timestamp":\d+`)}}, `
+		--group-id v1 --offset-reset-strategy earliest --verbose
+		--group-id v2 --acknowledgement-mode sync --command-config {D}/client
+		--group-id v3 --acknowledgement-mode async
+		--group-id v4 --acknowledgement-mode sync --ack-pattern accept,reject,release --command-config {D}/explicit`)
+	ask(asked{tool: "ShareConsumerPerformance", args: "--topic lines --num-records 10 --timeout 60000", mask: []*regexp.Regexp{numbers}}, `
+		--group p1
+		--group p2 --threads 2 --show-consumer-stats --hide-header --fetch-size 1000`)
+	ask(groups, "--describe --all-groups")
+	ask(asked{tool: "consumer.ConsoleConsumer", args: "--from-beginning --timeout-ms 10000", each: regexp.MustCompile(`\{"key":\{"type":\d+,"data":\{"groupId":"never-was".*?"value":(null|\{.*?\}\})\}`),
+		mask: []*regexp.Regexp{regexp.MustCompile(`Timestamp":\d+`)}}, `
+		--topic __share_group_state --formatter org.apache.kafka.tools.consumer.group.share.ShareGroupStateMessageFormatter`)
+}
+
+// prepareShareGroups starts a broker with ten records, a share group with a member and one without, and a classic group.
+func prepareShareGroups(t *testing.T, start starter) *node {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	c := shareCluster(t, props{"num.partitions": "3", "group.initial.rebalance.delay.ms": "0", "log.retention.ms": "-1"}, start)
+	newRPC(t, c.nodes[0].node, 1).create("lines")
+	client := c.shareClient(kgo.ManualFlushing(), kgo.ConsumerGroup("classic"), kgo.ConsumeTopics("lines"))
+	createTopics(t, ctx, client, "wide")
+	for i := range 10 {
+		client.Produce(ctx, &kgo.Record{Topic: "lines", Key: fmt.Append(nil, i), Value: fmt.Append(nil, "line ", i), Timestamp: time.Date(2020, 1, 1, 0, 0, i, 0, time.UTC)}, nil)
+	}
+	must(t, client.Flush(ctx))
+	must(t, client.PollFetches(ctx).Err())
+	for _, group := range strings.Fields("gone live c1 c2 c3 c4 c5 c6 c7 v2 v3 v4 p1 p2") {
+		c.configure(kmsg.ConfigResourceTypeGroupConfig, group, fromEarliest)
+	}
+	for _, group := range []string{"gone", "live"} {
+		member := c.shareClient(kgo.ShareGroup(group), kgo.ConsumeTopics("lines"), kgo.ShareMaxRecordsStrict())
+		fetches := member.PollFetches(ctx)
+		must(t, fetches.Err())
+		member.MarkAcks(kgo.AckRelease, fetches.Records()[4:7]...)
+		member.MarkAcks(kgo.AckAccept)
+		must(t, member.FlushAcks(ctx))
+		if group == "gone" {
+			member.Close()
+		}
+	}
+	return c.nodes[0].node
+}
