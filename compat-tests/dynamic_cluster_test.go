@@ -26,8 +26,10 @@ var clusterKeys = []struct {
 		before := c.connections()
 		return c.changed(kmsg.ConfigResourceTypeBroker, "", "num.replica.fetchers", "2", func() string { return either(c.connections() > before, "more", "some") })
 	}},
-	{"follower.replication.throttled.rate", "one broker", "a new replica of 20 MB, whose partition is throttled", func(c *dynamicCluster) string { return c.throttled("follower", 2) }},
-	{"leader.replication.throttled.rate", "one broker", "a new replica of 20 MB, whose partition is throttled", func(c *dynamicCluster) string { return c.throttled("leader", 1) }},
+	{"follower.replication.throttled.rate", "one broker", "a new replica of 20 MB, whose partition is throttled", func(c *dynamicCluster) string { return c.throttled("follower", 2, "*", "") }},
+	{"follower.replication.throttled.replicas", "topic", "a new replica of 20 MB, with a low rate", func(c *dynamicCluster) string { return c.throttled("follower", 2, "", lowRate) }},
+	{"leader.replication.throttled.rate", "one broker", "a new replica of 20 MB, whose partition is throttled", func(c *dynamicCluster) string { return c.throttled("leader", 1, "*", "") }},
+	{"leader.replication.throttled.replicas", "topic", "a new replica of 20 MB, with a low rate", func(c *dynamicCluster) string { return c.throttled("leader", 1, "", lowRate) }},
 	{"unclean.leader.election.enable", "topic", "a partition whose only in-sync replica is lost", func(c *dynamicCluster) string {
 		c.lose("risky", "bold")
 		return c.changed(kmsg.ConfigResourceTypeTopic, "risky", "unclean.leader.election.enable", "true", func() string { return c.leader("risky") })
@@ -121,12 +123,14 @@ func (c *dynamicCluster) changed(kind kmsg.ConfigResourceType, target, key, valu
 	return before + " → " + c.awaited(func() (string, bool) { seen := see(); return seen, seen != before })
 }
 
-// throttled copies a partition to a second broker, without and with a low rate.
-func (c *dynamicCluster) throttled(side string, broker int) string {
+const lowRate = "500000"
+
+// throttled copies a partition to a second broker: with only one of throttled replicas and a rate, then with both.
+func (c *dynamicCluster) throttled(side string, broker int, replicas, rate string) string {
 	c.t.Helper()
-	copied := func(topic string, within time.Duration) string {
+	copied := func(topic, replicas string, within time.Duration) string {
 		c.create(topic, 1)
-		if code, message := c.set(kmsg.ConfigResourceTypeTopic, topic, map[string]string{side + ".replication.throttled.replicas": "*"}); code != "NONE" {
+		if code, message := c.set(kmsg.ConfigResourceTypeTopic, topic, map[string]string{side + ".replication.throttled.replicas": replicas}); code != "NONE" {
 			c.t.Fatal(code, message)
 		}
 		for range 20 {
@@ -145,14 +149,18 @@ func (c *dynamicCluster) throttled(side string, broker int) string {
 		}
 		return "still copied after five seconds"
 	}
-	before := copied(side+"-free", patience)
-	key, of := side+".replication.throttled.rate", &dynamicBroker{rpc: newRPC(c.t, c.nodes[broker-1].node, broker)}
-	if code, message := of.set(kmsg.ConfigResourceTypeBroker, fmt.Sprint(broker), map[string]string{key: "500000"}); code != "NONE" {
-		c.t.Fatal(code, message)
+	of, name := &dynamicBroker{rpc: newRPC(c.t, c.nodes[broker-1].node, broker)}, side+rate
+	limit := func(rate string) {
+		if code, message := of.set(kmsg.ConfigResourceTypeBroker, fmt.Sprint(broker), map[string]string{side + ".replication.throttled.rate": rate}); code != "NONE" {
+			c.t.Fatal(code, message)
+		}
 	}
-	with := copied(side+"-slow", 5*time.Second)
-	of.set(kmsg.ConfigResourceTypeBroker, fmt.Sprint(broker), map[string]string{key: ""})
-	eventually(c.t, patience, "the replica is in sync without the rate", func() bool { _, isr := c.partition(side + "-slow"); return slices.Contains(isr, 2) })
+	limit(rate)
+	before := copied(name+"-free", replicas, 15*time.Second)
+	limit(lowRate)
+	with := copied(name+"-slow", "*", 5*time.Second)
+	limit("")
+	eventually(c.t, patience, "the replica is in sync without the rate", func() bool { _, isr := c.partition(name + "-slow"); return slices.Contains(isr, 2) })
 	return before + " → " + with
 }
 
