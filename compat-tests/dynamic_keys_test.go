@@ -194,6 +194,8 @@ func newDynamicBroker(t *testing.T, a *authority, start func(*testing.T, string,
 		"log.cleaner.backoff.ms": "200", "log.cleaner.dedupe.buffer.size": "8000000",
 		"producer.id.expiration.check.interval.ms": "200", "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 		"group.share.min.session.timeout.ms": "1000", "group.share.min.heartbeat.interval.ms": "100", "group.share.heartbeat.interval.ms": "500", "group.share.assignment.interval.ms": "0",
+		"group.streams.min.session.timeout.ms": "1000", "group.streams.min.heartbeat.interval.ms": "100", "group.streams.heartbeat.interval.ms": "500",
+		"group.streams.assignment.interval.ms": "0", "group.streams.initial.rebalance.delay.ms": "0",
 		"group.consumer.min.session.timeout.ms": "1000", "group.consumer.min.heartbeat.interval.ms": "100", "group.consumer.heartbeat.interval.ms": "500", "group.initial.rebalance.delay.ms": "0",
 		"group.consumer.assignment.interval.ms": "0", "dohle.group.consumer.unsettled.heartbeat.ms": "0",
 	})

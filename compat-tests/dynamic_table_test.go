@@ -71,6 +71,14 @@ func dynamicKeys() []dynamicKey {
 		{group: "share.heartbeat.interval.ms", value: "300", what: "the interval that a member is told", see: shareHeartbeats, want: "300 ms"},
 		{group: "share.session.timeout.ms", value: "1000", what: "a member that was silent for 1.5 s", see: silentShareMember, want: "UNKNOWN_MEMBER_ID"},
 		{broker: "group.share.assignment.interval.ms", group: "share.assignment.interval.ms", value: "15000", what: "the second member of a group", see: secondShareMember, want: "assigned later"},
+		{group: "streams.heartbeat.interval.ms", value: "300", what: "the interval that a member is told", see: toldToThread("HeartbeatIntervalMillis"), want: "300"},
+		{group: "streams.task.offset.interval.ms", value: "20000", what: "the interval that a member is told", see: toldToThread("TaskOffsetIntervalMillis"), want: "20000"},
+		{group: "streams.acceptable.recovery.lag", value: "100", what: "the lag that a member is told", see: toldToThread("AcceptableRecoveryLag"), want: "100"},
+		{group: "streams.session.timeout.ms", value: "1000", what: "a member that was silent for 1.5 s", see: silentThread, want: "UNKNOWN_MEMBER_ID"},
+		{group: "streams.num.standby.replicas", value: "1", what: "the second member of a group with one task", see: secondThread, want: "a standby task"},
+		{group: "streams.initial.rebalance.delay.ms", value: "60000", what: "the second member of a group with one task", see: secondThread, want: "Assignment delayed"},
+		{group: "streams.rack.aware.assignment.tags", value: "zone", what: "the second member of a group with one task", see: secondThread, want: "Missing required client tags"},
+		{broker: "group.streams.assignment.interval.ms", group: "streams.assignment.interval.ms", value: "15000", what: "the second member of a group with one task", see: secondThread, want: "Assignment delayed"},
 		{group: "consumer.heartbeat.interval.ms", value: "300", what: "the interval that a member is told", see: heartbeats, want: "300 ms"},
 		{group: "consumer.session.timeout.ms", value: "1000", what: "a member that was silent for 1.5 s", see: silentMember, want: "UNKNOWN_MEMBER_ID"},
 		{broker: "group.consumer.assignment.interval.ms", group: "consumer.assignment.interval.ms", value: "15000", what: "the second member of a group", see: secondMember, want: "assigned later"},
@@ -110,7 +118,6 @@ broker share.coordinator.cached.buffer.max.bytes 600000 1
 broker group.consumer.assignor.offload.enable false x
 broker group.share.assignor.offload.enable false x
 broker group.streams.assignor.offload.enable false x
-broker group.streams.assignment.interval.ms 2000 -1
 one principal.builder.class org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder com.example.Builder
 topic flush.ms 1000 -1
 topic follower.replication.throttled.replicas 0:1 x
@@ -124,17 +131,9 @@ topic remote.log.delete.on.disable true x
 topic remote.storage.enable false true
 group consumer.assignor.offload.enable false x
 group share.assignor.offload.enable false x
-group streams.assignment.interval.ms 2000 -1
 group streams.assignor.name sticky x
 group streams.assignor.offload.enable false x
-group streams.heartbeat.interval.ms 5000 1
-group streams.acceptable.recovery.lag 100 -1
 group streams.num.warmup.replicas 1 -1
-group streams.task.offset.interval.ms 60000 0
-group streams.initial.rebalance.delay.ms 1000 -1
-group streams.num.standby.replicas 1 100
-group streams.rack.aware.assignment.tags zone
-group streams.session.timeout.ms 50000 1
 `) {
 		f := append(strings.Fields(line), "", "")
 		if f[0] == "" {

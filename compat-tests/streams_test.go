@@ -127,12 +127,13 @@ type streamsApp struct {
 	done  chan struct{}
 }
 
-func startStreams(t *testing.T, bootstrap, state, guarantee string) *streamsApp {
+func startStreams(t *testing.T, bootstrap, state, guarantee string, configs ...string) *streamsApp {
 	t.Helper()
 	a := &streamsApp{log: newLogFile("state RUNNING"), done: make(chan struct{})}
 	logging, err := filepath.Abs("kafka/log4j2.xml")
 	must(t, err)
 	a.cmd = exec.Command("java", append(append([]string{"-Dlog4j2.configurationFile=" + logging}, jvm(t)...), "streams/WordCount.java", bootstrap, "words", state, guarantee)...)
+	a.cmd.Args = append(a.cmd.Args, configs...)
 	a.cmd.Stdout, a.cmd.Stderr = a.log, a.log
 	stdin, err := a.cmd.StdinPipe()
 	must(t, err)

@@ -25,7 +25,7 @@ import (
 // COORDINATOR_LOAD_IN_PROGRESS, GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID,
 // FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED
 // Needs:     READ on GROUP, DESCRIBE on TOPIC
-// Differs from Kafka: E1 to E4 and R10 in docs/divergence.md.
+// Differs from Kafka: E1 to E4, E6 and R10 in docs/divergence.md.
 var streamsGroupHeartbeat = defineTable(0, 1, OnBroker, (*Dispatcher).streamsGroupHeartbeat)
 
 func (d *Dispatcher) streamsGroupHeartbeat(c *server.Ctx, req *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeartbeatResponse {

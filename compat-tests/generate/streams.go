@@ -26,6 +26,9 @@ func (m *maker) streams(api string, fields map[string]any) {
 		}
 		fields["Topology"] = map[string]any{"Epoch": pick(m, 0, 1, 1, 1, 2), "Subtopologies": []any{s}}
 	}
+	if epoch == 0 && fields["InstanceId"] != nil { // E6
+		fields["TaskOffsets"], fields["TaskEndOffsets"] = nil, nil
+	}
 	if group == 0 { // E2
 		fields["UserEndpoint"] = nil
 	}

@@ -8,10 +8,17 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
+import org.apache.kafka.streams.kstream.JoinWindows;
+import org.apache.kafka.streams.kstream.KGroupedStream;
+import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.kstream.TimeWindows;
 
-/** Counts the words of the topic "lines" into the topic "counts": bootstrap, application id, state directory. Ends when stdin does. */
+/**
+ * Counts the words of the topic "lines" into the topic "counts": bootstrap, application id, state directory, guarantee, and further
+ * configs as key=value. With joins=true it also counts words by window, and lines that were joined with themselves. Ends when stdin does.
+ */
 public class WordCount {
     public static void main(String[] args) throws Exception {
         Properties p = new Properties();
@@ -25,13 +32,25 @@ public class WordCount {
         p.put(StreamsConfig.consumerPrefix("auto.offset.reset"), "earliest");
         p.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         p.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
+        for (int i = 4; i < args.length; i++) p.put(args[i].split("=")[0], args[i].split("=")[1]);
         StreamsBuilder b = new StreamsBuilder();
-        b.stream("lines", Consumed.with(Serdes.String(), Serdes.String()))
+        Produced<String, Long> counts = Produced.with(Serdes.String(), Serdes.Long());
+        KStream<String, String> lines = b.stream("lines", Consumed.with(Serdes.String(), Serdes.String()));
+        KGroupedStream<String, String> words = lines
             .flatMapValues(line -> Arrays.asList(line.toLowerCase().split(" ")))
-            .groupBy((k, word) -> word, Grouped.as("by-word"))
-            .count(Materialized.as("counted"))
-            .toStream()
-            .to("counts", Produced.with(Serdes.String(), Serdes.Long()));
+            .groupBy((k, word) -> word, Grouped.as("by-word"));
+        words.count(Materialized.as("counted")).toStream().to("counts", counts);
+        if (p.remove("joins") != null) {
+            words.windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofSeconds(10), Duration.ofDays(1)))
+                .count(Materialized.as("windows"))
+                .toStream((k, n) -> k.key() + " at " + k.window().start() / 10_000)
+                .to("counts", counts);
+            lines.join(lines.repartition(), (line, same) -> same.split(" ")[0], JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(1), Duration.ofDays(1)))
+                .groupBy((k, first) -> first + " joined", Grouped.as("by-first"))
+                .count(Materialized.as("joined"))
+                .toStream()
+                .to("counts", counts);
+        }
         KafkaStreams streams = new KafkaStreams(b.build(), p);
         CountDownLatch failed = new CountDownLatch(1);
         streams.setStateListener((now, before) -> {

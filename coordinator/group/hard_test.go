@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/dohle-io/dohle/coordinator/group/share"
+	"github.com/dohle-io/dohle/coordinator/group/streams"
 )
 
 // hard returns the persisted state of all groups as text, without soft state.
@@ -16,6 +17,9 @@ func (s *State) hard() string {
 		}
 		if g := s.consumer(id); g != nil {
 			fmt.Fprintf(&b, "%s %s\n", id, hardConsumer(g))
+		}
+		if g, ok := s.groups[id].(*streams.Group); ok {
+			fmt.Fprintf(&b, "%s %s\n", id, hardStreams(g))
 		}
 		if h, ok := s.groups[id].(interface{ hard() string }); ok {
 			if text := h.hard(); text != "" { // empty for a group that has only offsets

@@ -71,15 +71,20 @@ func targetOf(lists ...[]targetTasks) (set task.Set) {
 	return set
 }
 
-// holdingOf is targetOf for a current assignment. Tasks without epochs get that of the member.
+// holdingOf is targetOf for a current assignment. Only active tasks have epochs; in old records, that of their member.
 func holdingOf(memberEpoch int32, lists ...[]currentTasks) holding {
 	all := map[task.Key]map[int32]int32{}
 	for role, list := range lists {
 		for _, t := range list {
 			epochs := map[int32]int32{}
 			for i, p := range t.Partitions {
-				if epochs[p] = memberEpoch; len(t.AssignmentEpochs) == len(t.Partitions) {
+				switch {
+				case task.Role(role) != task.Active:
+					epochs[p] = 0
+				case len(t.AssignmentEpochs) == len(t.Partitions):
 					epochs[p] = t.AssignmentEpochs[i]
+				default:
+					epochs[p] = memberEpoch
 				}
 			}
 			all[task.Role(role).Of(t.SubtopologyId)] = epochs

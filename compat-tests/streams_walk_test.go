@@ -1,0 +1,260 @@
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type subtopology = kmsg.StreamsGroupHeartbeatRequestTopologySubtopology
+
+// streamsJoin returns the first heartbeat of a member.
+func streamsJoin(group, member, process string, subtopologies ...subtopology) *kmsg.StreamsGroupHeartbeatRequest {
+	none := []kmsg.TaskIDs{}
+	return &kmsg.StreamsGroupHeartbeatRequest{Group: group, MemberID: member, ProcessID: &process, RebalanceTimeoutMillis: 3_600_000,
+		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: subtopologies}, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none}
+}
+
+// confirmTasks makes the member's next heartbeat of its last one, and confirms the tasks of the answer.
+func confirmTasks(req *kmsg.StreamsGroupHeartbeatRequest, resp *kmsg.StreamsGroupHeartbeatResponse) {
+	req.MemberEpoch, req.EndpointInformationEpoch, req.Topology = resp.MemberEpoch, resp.EndpointInformationEpoch, nil
+	if resp.ActiveTasks != nil {
+		req.ActiveTasks, req.StandbyTasks = resp.ActiveTasks, resp.StandbyTasks
+	}
+}
+
+// streamsRPC connects with the newest versions, and waits until a group can be asked for.
+func streamsRPC(t *testing.T, n *node, group string) rpc {
+	client, err := kgo.NewClient(seeds(n.bootstrap))
+	must(t, err)
+	t.Cleanup(client.Close)
+	r := rpc{t, client, 1}
+	eventually(t, patience, "groups are served", func() bool {
+		return coordinatorOf(t, client, group) > 0 && !kerr.IsRetriable(kerr.ErrorForCode(r.describeStreams(group).ErrorCode))
+	})
+	return r
+}
+
+func (r rpc) describeStreams(group string) kmsg.StreamsGroupDescribeResponseGroup {
+	return call[*kmsg.StreamsGroupDescribeResponse](r, &kmsg.StreamsGroupDescribeRequest{Groups: []string{group}}).Groups[0]
+}
+
+// beatUntilCreated sends heartbeats of a member until no topic is missing, and returns the last answer.
+func (r rpc) beatUntilCreated(req *kmsg.StreamsGroupHeartbeatRequest) (resp *kmsg.StreamsGroupHeartbeatResponse) {
+	r.t.Helper()
+	eventually(r.t, patience, "the topics of "+req.Group, func() bool {
+		resp = call[*kmsg.StreamsGroupHeartbeatResponse](r, req)
+		confirmTasks(req, resp)
+		return !strings.Contains(fmt.Sprint(resp.Status), "are missing")
+	})
+	return resp
+}
+
+// patientStreams are the configs of brokers whose streams groups depend on no timer.
+var patientStreams = props{"offsets.topic.num.partitions": "1", "group.streams.initial.rebalance.delay.ms": "0", "group.streams.assignment.interval.ms": "0",
+	"group.streams.max.session.timeout.ms": "3600000", "group.streams.session.timeout.ms": "3600000", "dohle.group.consumer.unsettled.heartbeat.ms": "0"}
+
+// Members of groups with random topologies join, leave, dawdle and lose answers, and both brokers answer every request alike. Twice
+// both are killed in the middle of that, and each goes on with the log directory of the other.
+func TestStreamsGroupsRebalanceAsOnKafka(t *testing.T) {
+	w := &streamsWalk{t: t, rng: rand.New(rand.NewPCG(seeded(t, 1), 0))}
+	dirs, ports := []string{t.TempDir(), t.TempDir()}, freePorts(t, 4)
+	format := []string{"-t", clusterID, "--standalone"}
+	var groups []*walkedGroup
+	for round, standbys := range []string{"1", "1", "2"} {
+		var nodes []*node
+		for side, b := range bothBrokers {
+			i := (side + round) % 2
+			p := single(t, filepath.Join(dirs[i], "data"), ports[2*i], ports[2*i+1]).with(patientStreams).with(props{"group.streams.num.standby.replicas": standbys})
+			nodes = append(nodes, b.start(t, dirs[i], p, format...))
+			w.sides[side] = streamsRPC(t, nodes[side], "any")
+		}
+		if format = nil; round == 0 {
+			groups = w.begin()
+		}
+		for _, g := range groups {
+			before := g.state
+			if w.describe(g); round > 0 && g.state != before {
+				t.Fatalf("before the hand-over: %s\nafter it: %s", before, g.state)
+			}
+			for i := 0; i < 100 && !g.tied; i++ {
+				w.step(g)
+			}
+		}
+		groups = slices.DeleteFunc(groups, func(g *walkedGroup) bool { return g.tied })
+		t.Logf("%d heartbeats compared, %d groups go on", w.beats, len(groups))
+		nodes[0].kill()
+		nodes[1].kill()
+	}
+}
+
+type streamsWalk struct {
+	t     *testing.T
+	rng   *rand.Rand
+	sides [2]rpc // Apache Kafka, Dohle
+	beats int
+}
+
+type walkedGroup struct {
+	id       string
+	topology []subtopology
+	threads  int                                   // of each process
+	members  [6]*kmsg.StreamsGroupHeartbeatRequest // the next heartbeat of each; nil: it is not in the group
+	state    string                                // what is stored of the group
+	tied     bool                                  // the brokers chose different threads of a process (E1): the comparison ends
+}
+
+// walkProcesses have one hash in Java. Kafka's assignor therefore meets them in the reverse order of their members, which is Dohle's.
+var walkProcesses = []string{"BBAaBB", "BBAaAa", "AaBBBB", "AaBBAa", "AaAaBB", "AaAaAa"}
+
+// begin creates the source topics and the groups, and returns those whose topologies can run.
+func (w *streamsWalk) begin() (groups []*walkedGroup) {
+	for _, r := range w.sides {
+		for n := range int32(4) {
+			name := fmt.Sprint("in", n)
+			call[kmsg.Response](r, &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: n + 1, ReplicationFactor: 1}}})
+			r.beatUntilCreated(streamsJoin(name, "m", "p", subtopology{SourceTopics: []string{name}}))
+		}
+	}
+	for i := range 30 {
+		g := &walkedGroup{id: fmt.Sprint("g", i), threads: 1 + i%3/2}
+		g.topology = w.topology(g.id)
+		var answers [2]*kmsg.StreamsGroupHeartbeatResponse
+		for side, r := range w.sides {
+			g.members[0] = streamsJoin(g.id, "m0", walkProcesses[0], g.topology...)
+			answers[side] = r.beatUntilCreated(g.members[0])
+			for i := range answers[side].Status {
+				answers[side].Status[i].StatusDetail = "" // E1
+			}
+		}
+		w.same(g.topology, answers[0], answers[1])
+		w.same(g.topology, w.sides[0].describeStreams(g.id), w.sides[1].describeStreams(g.id))
+		if answers[0].ErrorCode == 0 && len(answers[0].Status) == 0 {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+// topology returns subtopologies that read source topics and each other.
+func (w *streamsWalk) topology(group string) []subtopology {
+	list := make([]subtopology, []int{1, 2, 3, 4, 5, 13}[w.rng.IntN(6)])
+	for i, id := range w.rng.Perm(len(list)) {
+		s := &list[i]
+		s.SubtopologyID = fmt.Sprint(id)
+		var joined kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup
+		for k := range 1 + w.rng.IntN(2) {
+			if i == 0 || w.rng.IntN(3) == 0 {
+				joined.SourceTopics = append(joined.SourceTopics, int16(len(s.SourceTopics)))
+				s.SourceTopics = append(s.SourceTopics, fmt.Sprint("in", w.rng.IntN(4)))
+				continue
+			}
+			topic, writer := kmsg.TopicInfo{Topic: fmt.Sprint(group, "-", id, "-", k), NumPartitions: max(0, w.rng.Int32N(20)-16)}, &list[w.rng.IntN(i)]
+			joined.RepartitionSourceTopics = append(joined.RepartitionSourceTopics, int16(len(s.RepartitionSourceTopics)))
+			s.RepartitionSourceTopics, writer.RepartitionSinkTopics = append(s.RepartitionSourceTopics, topic), append(writer.RepartitionSinkTopics, topic.Topic)
+		}
+		if w.rng.IntN(4) == 0 {
+			s.CopartitionGroups = append(s.CopartitionGroups, joined)
+		}
+		if w.rng.IntN(3) > 0 {
+			s.StateChangelogTopics = []kmsg.TopicInfo{{Topic: fmt.Sprint(group, "-", id, "-changelog")}}
+		}
+	}
+	return list
+}
+
+// step sends a heartbeat of a random member to both brokers.
+func (w *streamsWalk) step(g *walkedGroup) {
+	i := w.rng.IntN(len(g.members))
+	if g.members[i] == nil {
+		g.members[i] = streamsJoin(g.id, fmt.Sprint("m", i), walkProcesses[i/g.threads], g.topology...)
+		if i%2 == 1 {
+			g.members[i].UserEndpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "h", Port: uint16(i)}
+		}
+		if i >= 4 {
+			g.members[i].InstanceID = kmsg.StringPtr(fmt.Sprint("i", i))
+		}
+	}
+	req, fate := *g.members[i], w.rng.IntN(20)
+	switch {
+	case req.MemberEpoch == 0 && req.InstanceID != nil: // E6
+	case fate < 3:
+		req.TaskOffsets = []kmsg.TaskOffset{{SubtopologyID: "0", Partition: w.rng.Int32N(3), Offset: w.rng.Int64N(9)}}
+	case req.MemberEpoch == 0:
+	case fate < 6:
+		req.MemberEpoch = -1 - int32(fate%2*(i/4))
+	case fate < 10:
+		req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = nil, nil, nil
+	}
+	want, got := call[*kmsg.StreamsGroupHeartbeatResponse](w.sides[0], &req), call[*kmsg.StreamsGroupHeartbeatResponse](w.sides[1], &req)
+	if w.describe(g); g.tied {
+		return
+	}
+	w.beats++
+	w.same(req, want, got)
+	if want.ErrorCode != 0 || want.MemberEpoch < 0 {
+		g.members[i] = nil
+	} else if fate != 19 || req.InstanceID != nil { // else the answer is lost
+		confirmTasks(g.members[i], want)
+	}
+}
+
+// describe compares what both brokers have stored of a group.
+func (w *streamsWalk) describe(g *walkedGroup) {
+	var both [2]kmsg.StreamsGroupDescribeResponseGroup
+	var targets [2][]string
+	for side, r := range w.sides {
+		both[side] = r.describeStreams(g.id)
+		both[side].Topology = nil
+		for i := range both[side].Members {
+			m := &both[side].Members[i]
+			m.TaskOffsets, targets[side] = nil, append(targets[side], fmt.Sprint(m.MemberID, m.TargetAssignment))
+		}
+	}
+	if g.tied = g.threads > 1 && unordered(targets[0]) != unordered(targets[1]); !g.tied {
+		w.same(g.state, both[0], both[1])
+		g.state = unordered(both[0])
+	}
+}
+
+func (w *streamsWalk) same(after, kafka, dohle any) {
+	w.t.Helper()
+	if want, got := unordered(kafka), unordered(dohle); want != got {
+		w.t.Fatalf("after %s\nApache Kafka: %s\nDohle:        %s", unordered(after), want, got)
+	}
+}
+
+// unordered returns a value as text, with all its lists sorted.
+func unordered(v any) string {
+	var show func(any) string
+	show = func(v any) string {
+		var parts []string
+		switch v := v.(type) {
+		case []any:
+			for _, item := range v {
+				parts = append(parts, show(item))
+			}
+		case map[string]any:
+			delete(v, "UnknownTags")
+			for name, item := range v {
+				parts = append(parts, name+":"+show(item))
+			}
+		default:
+			return fmt.Sprint(v)
+		}
+		slices.Sort(parts)
+		return fmt.Sprint(parts)
+	}
+	var plain any
+	text, _ := json.Marshal(v)
+	json.Unmarshal(text, &plain)
+	return show(plain)
+}

@@ -1,0 +1,237 @@
+package group
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/coordinator/group/streams"
+	"github.com/dohle-io/dohle/coordinator/group/streams/task"
+)
+
+// Threads come, go, stall and lose answers while topics grow, appends are refused and the coordinator moves. By what the
+// members themselves believe, no task ever runs twice, nor is open twice in a process; in the end each has its standby.
+func TestNoTaskRunsTwiceWhateverHappens(t *testing.T) {
+	for seed := range uint64(20) {
+		r, rng, partitions := newRig(t, nil), rand.New(rand.NewPCG(seed, 1071)), int32(5)
+		r.topics(map[string]int32{"a": partitions, "log": partitions})
+		r.groupConfig("g", "streams.num.standby.replicas", "1")
+		var threads []*streamsThread
+		for i := range 7 {
+			threads = append(threads, r.streamsThread(fmt.Sprint("m", i), fmt.Sprint("p", i/2)))
+		}
+		check := func() (active, open int) {
+			running, opened := map[int32]bool{}, map[string]bool{}
+			for _, s := range threads {
+				for role, list := range s.tasks() {
+					if len(list) == 0 || r.streamsGroup().Members[s.next.MemberID] == nil { // what a fenced member commits is refused
+						continue
+					}
+					for _, p := range list {
+						where := fmt.Sprint(*s.next.ProcessID, " ", p)
+						require.False(t, opened[where] || role == int(task.Active) && running[p], "seed %d: %s", seed, where)
+						if opened[where] = true; role == int(task.Active) {
+							running[p] = true
+						}
+					}
+				}
+			}
+			return len(running), len(opened)
+		}
+		for range 500 {
+			switch s, n := threads[rng.IntN(len(threads))], rng.IntN(100); {
+			case n < 6:
+				s.leave()
+			case n < 10: // the answer is lost: the thread gives its tasks up and joins again
+				s.send()
+				*s = *r.streamsThread(s.next.MemberID, *s.next.ProcessID)
+			case n < 14:
+				r.refuse = kerr.NotEnoughReplicas
+			case n < 16:
+				r.restart()
+			case n < 17:
+				partitions++
+				r.topics(map[string]int32{"a": partitions, "log": partitions})
+			case n < 30:
+				r.advance(time.Duration(rng.IntN(12_000)) * time.Millisecond)
+			default:
+				s.beat()
+			}
+			check()
+		}
+		r.runStreams(6*time.Second, threads...)
+		active, open := check()
+		require.Equal(t, []int{int(partitions), 2 * int(partitions)}, []int{active, open}, "seed %d", seed)
+		for range 5 {
+			require.Equal(t, r.state.hard(), r.compacted(rng.IntN(len(r.log)+1), false).hard(), "seed %d", seed)
+		}
+	}
+}
+
+// The same story and the same limits as in TestFiftyConsumersSettleSoon.
+func TestFiftyStreamsThreadsSettleSoon(t *testing.T) {
+	for _, standbys := range []string{"0", "1"} {
+		r := newRig(t, map[string]string{"group.streams.initial.rebalance.delay.ms": "0", "group.streams.num.standby.replicas": standbys})
+		r.topics(map[string]int32{"a": 100, "log": 100})
+		var threads []*streamsThread
+		for i := range 50 {
+			threads = append(threads, r.streamsThread(fmt.Sprintf("m%02d", i), fmt.Sprint("p", i/2)))
+		}
+		joined := r.runStreams(0, threads...)
+		r.runStreams(3*time.Second, threads...)
+		threads[7].leave()
+		threads = slices.Delete(threads, 7, 8)
+		left := r.runStreams(0, threads...)
+		r.runStreams(3*time.Second, threads...)
+		one := r.runStreams(0, append(threads, r.streamsThread("new", "new"))...)
+		t.Logf("%s standbys: all join %v, one leaves %v, one joins %v", standbys, joined, left, one)
+		require.LessOrEqual(t, joined, 1300*time.Millisecond)
+		require.LessOrEqual(t, left, 600*time.Millisecond)
+		require.LessOrEqual(t, one, 600*time.Millisecond)
+	}
+}
+
+func TestTheFirstTasksAreAssignedAfterTheInitialDelay(t *testing.T) {
+	r := newRig(t, nil)
+	r.topics(map[string]int32{"a": 2, "log": 2})
+	a, b := r.streamsThread("a", "a"), r.streamsThread("b", "b")
+	a.beat()
+	require.Equal(t, []Wait{{Group: "g", For: membership.WaitAssignment, Until: r.now.Add(3 * time.Second)}}, r.streamsGroup().Waits())
+	require.Equal(t, 3*time.Second, r.runStreams(0, a, b))
+	require.Equal(t, "[{a 3 [a] [a-0]} {b 3 [a] [a-1]}]", fmt.Sprint(r.streamsGroup().Claims()))
+}
+
+func TestOnlyMissingInternalTopicsShortenTheHeartbeatInterval(t *testing.T) {
+	r := newRig(t, streamsAtOnce)
+	a := r.streamsThread("a", "a")
+	answer := a.beat()
+	require.EqualValues(t, 5000, answer.HeartbeatIntervalMillis, "Kafka Streams waits two intervals for source topics")
+	require.Empty(t, answer.Missing)
+	require.Equal(t, []Wait{{Group: "g", For: membership.WaitTopics}}, r.streamsGroup().Waits())
+	r.topics(map[string]int32{"a": 2})
+	answer = a.beat()
+	require.EqualValues(t, 200, answer.HeartbeatIntervalMillis)
+	require.Equal(t, []kmsg.CreateTopicsRequestTopic{{Topic: "log", NumPartitions: 2, ReplicationFactor: -1}}, answer.Missing)
+}
+
+// The targets are written by hand, as a release that assigns warm-up tasks would.
+func TestATaskChangesItsRoleWithoutLeavingItsMember(t *testing.T) {
+	r := newRig(t, streamsAtOnce)
+	r.topics(map[string]int32{"a": 1, "log": 1})
+	a, b := r.streamsThread("a", "a"), r.streamsThread("b", "b")
+	r.runStreams(0, a, b)
+	target := func(ofA, ofB task.Role) {
+		r.ask(func(s *State, t coordinator.Turn) coordinator.Result {
+			g, d := r.streamsGroup(), s.Decide("g", t.Now)
+			g.WriteTarget(d, "a", task.Set{{Topic: ofA.Of("0"), Partitions: []int32{0}}})
+			g.WriteTarget(d, "b", task.Set{{Topic: ofB.Of("0"), Partitions: []int32{0}}})
+			g.WriteTargetEpoch(d, g.TargetEpoch+1, 0)
+			return d.Result(0, nil)
+		})
+	}
+	gets := func(s *streamsThread, role task.Role) {
+		t.Helper()
+		var want [task.Roles][]int32
+		want[role] = []int32{0}
+		s.beat()
+		require.Equal(t, want, s.tasks())
+	}
+	target(task.Active, task.Standby)
+	gets(b, task.Standby)
+	target(task.Active, task.Warmup)
+	gets(b, task.Warmup)
+	target(task.Standby, task.Active)
+	gets(b, task.Warmup)
+	gets(a, task.Standby)
+	gets(b, task.Warmup) // a has not confirmed it yet
+	gets(a, task.Standby)
+	gets(b, task.Active)
+}
+
+func TestAStaticMemberReturnsWithItsTaskOffsets(t *testing.T) {
+	r := newRig(t, streamsAtOnce)
+	a, instance, offsets := r.streamsThread("a", "a"), "i", []kmsg.TaskOffset{{SubtopologyID: "0", Offset: 5}}
+	a.next.InstanceID = &instance
+	a.beat()
+	a.next.MemberEpoch = membership.EpochLeaveStatic
+	a.beat()
+	a.next.InstanceID, a.next.TaskOffsets = &instance, offsets
+	a.beat()
+	require.Equal(t, offsets, streams.Describe(r.state.Partition, "g", false).Members[0].TaskOffsets)
+}
+
+func TestShutdownEndsWithTheLastMember(t *testing.T) {
+	r := newRig(t, streamsAtOnce)
+	r.topics(map[string]int32{"a": 1, "log": 1})
+	a, b := r.streamsThread("a", "a"), r.streamsThread("b", "b")
+	r.runStreams(0, a, b)
+	a.next.ShutdownApplication = true
+	a.leave()
+	require.Contains(t, b.beat().Status[0].StatusDetail, "member a encountered a fatal error")
+	b.leave()
+	a.next.ShutdownApplication = true
+	a.leave()
+	require.Empty(t, b.beat().Status)
+}
+
+func TestOffsetsOfAStreamsGroupExpireOnlyWhenItIsEmpty(t *testing.T) {
+	r := newRig(t, map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "10000"})
+	r.topics(map[string]int32{"a": 1, "log": 1})
+	r.committed("g", 7)
+	before := r.fetch(false, "g")
+	r.runStreams(3*time.Minute, r.streamsThread("a", "a"))
+	require.Equal(t, before, r.fetch(false, "g"))
+	r.advance(time.Minute)
+	require.Empty(t, r.fetch(false, "g"))
+	require.Empty(t, r.state.topicIndex)
+	require.Empty(t, r.compacted(len(r.log), true).groups, "every record has a tombstone")
+}
+
+func TestANewCoordinatorAsksForTheDescriptionAgain(t *testing.T) {
+	r := newRig(t, map[string]string{"group.streams.topology.description.plugin.class": "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"})
+	a := r.streamsThread("a", "a")
+	asked := func(beats int) (list []bool) {
+		for range beats {
+			list = append(list, a.beat().TopologyDescriptionRequired)
+			r.advance(30 * time.Second)
+		}
+		return list
+	}
+	require.Equal(t, []bool{true, true, false, true, false}, asked(5))
+	require.NoError(t, streams.KeepDescription(r.state.Partition, &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "g", MemberID: "a"}))
+	require.NotContains(t, asked(9), true)
+	r.restart()
+	require.Equal(t, []bool{true}, asked(1))
+}
+
+func TestWhatAMemberSendsIsBounded(t *testing.T) {
+	r := newRig(t, streamsAtOnce)
+	r.topics(map[string]int32{"a": 200})
+	a := r.streamsThread("a", "a")
+	for _, size := range []struct{ subtopologies, topics int }{{2001, 0}, {1, 20_001}, {1251, 1}} {
+		a.next.Topology.Subtopologies = nil
+		for i := range size.subtopologies {
+			a.next.Topology.Subtopologies = append(a.next.Topology.Subtopologies,
+				kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{SubtopologyID: fmt.Sprint(i), SourceTopics: slices.Repeat([]string{"a"}, size.topics)})
+		}
+		require.Contains(t, text(a.beat().ErrorMessage), "at most")
+	}
+	huge := strings.Repeat("x", 4<<20)
+	a.next.TaskEndOffsets = []kmsg.TaskOffset{{SubtopologyID: huge}}
+	require.Equal(t, kerr.InvalidRequest.Code, a.beat().ErrorCode)
+	require.Empty(t, r.log)
+
+	a.beat()
+	update := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "g", MemberID: "a"}
+	update.TopologyDescription.Subtopologies = []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: huge}}
+	require.ErrorIs(t, streams.KeepDescription(r.state.Partition, update), kerr.StreamsTopologyDescriptionUpdateFailed)
+}
