@@ -96,13 +96,13 @@ func TestAShareGroupShowsItsStartOffsetsAndAllReaders(t *testing.T) {
 func TestAStreamsGroupShowsWhatItsTasksRead(t *testing.T) {
 	r := start(t, 1)
 	r.topic("orders", 2, 1)
-	client, none := r.client(kgo.ClientID("biller"), kgo.MaxVersions(nil)), []kmsg.TaskIDs{}
+	client, none := r.client(kgo.ClientID("biller")), []kmsg.TaskIDs{}
 	join := &kmsg.StreamsGroupHeartbeatRequest{Group: "billing", MemberID: "a-member", RebalanceTimeoutMillis: 30_000, ProcessID: new("p"),
 		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}}}}
 	r.until(func() bool {
 		client.Request(t.Context(), &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}})
-		resp, err := join.RequestWith(t.Context(), client)
+		resp, err := join.RequestWith(t.Context(), client.SeedBrokers()[0]) // franz-go cannot route it
 		return err == nil && len(resp.ActiveTasks) > 0
 	})
 	require.Contains(t, r.read("/group?id=billing"), "orders-0 none 0 biller orders-1 none 0 biller")

@@ -80,7 +80,7 @@ func TestShareGroupsAreDescribedResetAndDeleted(t *testing.T) {
 
 func TestStreamsGroupsAreDescribed(t *testing.T) {
 	b := dohletest.Start(t, dohletest.Topic("orders", 1))
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Bootstrap()), kgo.MaxVersions(nil))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Bootstrap()))
 	require.NoError(t, err)
 	defer client.Close()
 	none := []kmsg.TaskIDs{}
@@ -89,7 +89,7 @@ func TestStreamsGroupsAreDescribed(t *testing.T) {
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}}}}
 	require.Eventually(t, func() bool {
 		client.Request(t.Context(), &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}})
-		resp, err := join.RequestWith(t.Context(), client)
+		resp, err := join.RequestWith(t.Context(), client.SeedBrokers()[0]) // franz-go cannot route it
 		return err == nil && len(resp.ActiveTasks) > 0
 	}, time.Minute, time.Millisecond)
 	_, out, errs := said(t, "groups", "describe", "billing", "-b", b.Bootstrap())

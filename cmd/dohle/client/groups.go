@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/dohle-io/dohle/coordinator/group/streams/topology"
 )
@@ -55,9 +54,7 @@ type groupOffsets struct {
 
 // groups connects and lists all groups. The caller closes the client.
 func (s server) groups(term Terminal) (*kgo.Client, kadm.ListedGroups, error) {
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(kmsg.StreamsGroupDescribe.Int16(), 0) // franz-go does not send it otherwise
-	cl, err := s.connect(term, kgo.MaxVersions(versions))
+	cl, err := s.connect(term)
 	if err != nil {
 		return nil, nil, err
 	}
