@@ -1,7 +1,7 @@
 package group
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -203,7 +203,7 @@ func (r *rig) sortedTimers() []coordinator.Timer {
 		list = append(list, t)
 	}
 	slices.SortFunc(list, func(a, b coordinator.Timer) int {
-		return compareText(fmt.Sprint(a), fmt.Sprint(b))
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), compareText(a.Group, b.Group), compareText(a.Member, b.Member))
 	})
 	return list
 }

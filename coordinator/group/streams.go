@@ -18,9 +18,13 @@ func (c *Coordinator) StreamsGroupHeartbeat(ctx context.Context, by Caller, req 
 		return streams.NewAnswer(req, err)
 	}
 	refuse := func(code int16) streams.Answer { return streams.NewAnswer(req, kerr.ErrorForCode(code)) }
-	return ask(ctx, c, req.Group, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
+	answer := ask(ctx, c, req.Group, refuse, func(s *State, t coordinator.Turn) coordinator.Result {
 		return streams.Heartbeat(s.Partition, t, by, req)
 	})
+	if endpoints := answer.PartitionsByUserEndpoint; endpoints != nil && !by.Fits(&endpoints) {
+		return refuse(kerr.InvalidRequest.Code)
+	}
+	return answer
 }
 
 // StreamsGroupDescribe answers key 89: streams groups with their topologies and members. Groups of other kinds do not exist

@@ -19,6 +19,7 @@ type streamsThread struct {
 	r    *rig
 	next kmsg.StreamsGroupHeartbeatRequest // with the tasks that it has
 	due  time.Time
+	ran  []int32 // the active tasks of its last heartbeat: it may take until the next one to stop them
 }
 
 // streamsAtOnce are the configs of a broker that delays no assignment.
@@ -35,6 +36,7 @@ func (r *rig) streamsThread(id, process string) *streamsThread {
 // send sends a heartbeat. ok is false if the log refused it.
 func (s *streamsThread) send() (answer streams.Answer, ok bool) {
 	req := s.next
+	s.ran = s.tasks()[task.Active]
 	require.NoError(s.r.t, streams.CheckHeartbeat(&req))
 	answer, ok = s.r.ask(func(state *State, t coordinator.Turn) coordinator.Result {
 		return streams.Heartbeat(state.Partition, t, Caller{}, &req)

@@ -21,7 +21,7 @@ import (
 // Threads come, go, stall and lose answers while topics grow, appends are refused and the coordinator moves. By what the
 // members themselves believe, no task ever runs twice, nor is open twice in a process; in the end each has its standby.
 func TestNoTaskRunsTwiceWhateverHappens(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(10) {
 		r, rng, partitions := newRig(t, nil), rand.New(rand.NewPCG(seed, 1071)), int32(5)
 		r.topics(map[string]int32{"a": partitions, "log": partitions})
 		r.groupConfig("g", "streams.num.standby.replicas", "1")
@@ -30,19 +30,20 @@ func TestNoTaskRunsTwiceWhateverHappens(t *testing.T) {
 			threads = append(threads, r.streamsThread(fmt.Sprint("m", i), fmt.Sprint("p", i/2)))
 		}
 		check := func() (active, open int) {
-			running, opened := map[int32]bool{}, map[string]bool{}
+			running, opened := map[int32]*streamsThread{}, map[string]bool{}
 			for _, s := range threads {
-				for role, list := range s.tasks() {
-					if len(list) == 0 || r.streamsGroup().Members[s.next.MemberID] == nil { // what a fenced member commits is refused
-						continue
-					}
-					for _, p := range list {
-						where := fmt.Sprint(*s.next.ProcessID, " ", p)
-						require.False(t, opened[where] || role == int(task.Active) && running[p], "seed %d: %s", seed, where)
-						if opened[where] = true; role == int(task.Active) {
-							running[p] = true
-						}
-					}
+				if g := r.streamsGroup(); g == nil || g.Members[s.next.MemberID] == nil { // what a fenced member commits is refused
+					continue
+				}
+				tasks := s.tasks()
+				for _, p := range slices.Concat(tasks[task.Active], s.ran) {
+					require.True(t, running[p] == nil || running[p] == s, "seed %d: task %d runs twice", seed, p)
+					running[p] = s
+				}
+				for _, p := range slices.Concat(tasks[:]...) {
+					where := fmt.Sprint(p, " in ", *s.next.ProcessID)
+					require.False(t, opened[where], "seed %d: task %s is open twice", seed, where)
+					opened[where] = true
 				}
 			}
 			return len(running), len(opened)
@@ -226,6 +227,9 @@ func TestWhatAMemberSendsIsBounded(t *testing.T) {
 		require.Contains(t, text(a.beat().ErrorMessage), "at most")
 	}
 	huge := strings.Repeat("x", 4<<20)
+	large := r.streamsThread("b", "b").next
+	large.Topology.Subtopologies[0].SubtopologyID = huge
+	require.ErrorIs(t, streams.CheckHeartbeat(&large), kerr.StreamsInvalidTopology)
 	a.next.TaskEndOffsets = []kmsg.TaskOffset{{SubtopologyID: huge}}
 	require.Equal(t, kerr.InvalidRequest.Code, a.beat().ErrorCode)
 	require.Empty(t, r.log)

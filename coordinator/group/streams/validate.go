@@ -12,8 +12,8 @@ import (
 	"github.com/dohle-io/dohle/protocol"
 )
 
-// maxKept is the most bytes of memory for a list of task offsets or a topology description. They are not written to the log,
-// so the size of a batch does not limit them.
+// maxKept is the most bytes of memory for a topology, its description, or a list of task offsets. The size of a batch limits
+// only the first, and only after the work for it is done.
 const maxKept = 4 << 20
 
 func invalid(format string, args ...any) error {
@@ -70,6 +70,9 @@ func checkJoin(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	}
 	if req.Topology == nil {
 		return invalid("Topology must be non-null when (re-)joining.")
+	}
+	if protocol.MemoryOf(req.Topology) > maxKept {
+		return membership.Refuse(kerr.StreamsInvalidTopology, "A topology must not take more than %d bytes.", maxKept)
 	}
 	for _, s := range req.Topology.Subtopologies {
 		for _, t := range s.StateChangelogTopics {
