@@ -50,7 +50,7 @@ func mirror(to, from reflect.Value, code int16) {
 
 // otherNames has the names of request fields that differ from those of the response.
 var otherNames = map[string][]string{"Topics": {"TopicNames"}, "Coordinators": {"CoordinatorKeys"}, "Results": {"Creations", "Filters", "Upsertions", "Deletions"},
-	"TransactionStates": {"TransactionalIDs"}}
+	"Groups": {"GroupIDs"}, "TransactionStates": {"TransactionalIDs"}}
 
 // items returns a list with one item for each item of source.
 func items(list reflect.Type, source reflect.Value, code int16) reflect.Value {

@@ -87,7 +87,7 @@ func TestRequestsAskForTheRightsThatAreDocumented(t *testing.T) {
 var decisionsAsk = []int16{19, 20, 33, 37, 44}
 
 // ofState are rights that are asked for what a coordinator returns. There is nothing to return here.
-var ofState = map[int16]string{66: "DESCRIBE on TRANSACTIONAL_ID", 69: "DESCRIBE on TOPIC", 89: "DESCRIBE on TOPIC"}
+var ofState = map[int16]string{66: "DESCRIBE on TRANSACTIONAL_ID", 69: "DESCRIBE on TOPIC", 77: "DESCRIBE on TOPIC", 89: "DESCRIBE on TOPIC"}
 
 // rightsIn finds the rights in a text such as "ALTER or CLUSTER_ACTION on CLUSTER, READ on each TOPIC".
 func rightsIn(text string) map[string]bool {
@@ -108,6 +108,7 @@ func rightsAsked(t *testing.T, a API) map[string]bool {
 	r, d, _ := wiredRig(t)
 	r.apply(&metadata.FeatureLevelRecord{Name: metadata.FeatureGroupVersion, FeatureLevel: 1})
 	r.apply(&metadata.FeatureLevelRecord{Name: metadata.FeatureStreamsVersion, FeatureLevel: 1})
+	r.apply(&metadata.FeatureLevelRecord{Name: metadata.FeatureShareVersion, FeatureLevel: 2})
 	r.h.Images.Publish(r.img)
 	access := &recordedAccess{asked: map[string]bool{}}
 	rng := rand.New(rand.NewPCG(7, uint64(a.Key)))
@@ -133,6 +134,13 @@ func rightsAsked(t *testing.T, a API) map[string]bool {
 					for i := range q.Topics {
 						q.Topics[i].Topic, q.Topics[i].TopicID = kmsg.StringPtr("new"), [16]byte{}
 					}
+				case *kmsg.ShareFetchRequest:
+					q.ShareSessionEpoch, q.IsRenewAck, q.MaxRecords = 0, false, 0
+					q.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: r.img.Topics.ByName("plain").ID, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}}
+				case *kmsg.ShareAcknowledgeRequest:
+					r.h.Shares.Fetch(r.ctx(), &kmsg.ShareFetchRequest{GroupID: q.GroupID, MemberID: q.MemberID})
+					q.ShareSessionEpoch = 1
+					q.Topics = []kmsg.ShareAcknowledgeRequestTopic{{TopicID: r.img.Topics.ByName("plain").ID, Partitions: make([]kmsg.ShareAcknowledgeRequestTopicPartition, 1)}}
 				case *kmsg.DescribeConfigsRequest:
 					for i := range q.Resources {
 						q.Resources[i].ResourceType = []kmsg.ConfigResourceType{2, 4, 8, 32}[rng.IntN(4)]

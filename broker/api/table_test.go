@@ -128,6 +128,9 @@ func document(rows []API) string {
 			missing = append(missing, fmt.Sprintf("%s (%d)", protocol.NameOf(key), key))
 		}
 	}
-	fmt.Fprintf(&b, "\n%d of Kafka's %d requests. Not served yet: %s.\n", len(rows), len(rows)+len(missing), strings.Join(missing, ", "))
+	fmt.Fprintf(&b, "\n%d of Kafka's %d requests.\n", len(rows), len(rows)+len(missing))
+	if len(missing) > 0 {
+		fmt.Fprintf(&b, "Not served yet: %s.\n", strings.Join(missing, ", "))
+	}
 	return b.String()
 }

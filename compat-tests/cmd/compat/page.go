@@ -152,7 +152,9 @@ differ from the reference's.
 		fmt.Fprintf(out, "| %d | %s | %s | %s | %s | %d | %d | %d | %d |\n", m.Key, m.Name, rangeOf(clients, ofClients), rangeOf(controllers, ofControllers),
 			m.Valid, r.ByAPI[m.Name], answers, sum.Known, sum.Differs)
 	}
-	fmt.Fprintf(out, "\nNot served, and not advertised: %s.\n", strings.Join(not, ", "))
+	if len(not) > 0 {
+		fmt.Fprintf(out, "\nNot served, and not advertised: %s.\n", strings.Join(not, ", "))
+	}
 }
 
 func rangeOf(r wire.Range, ok bool) string {
