@@ -65,12 +65,16 @@ func (h *Handlers) oneTxn(ctx context.Context, c *server.Ctx, img *metadata.Imag
 		}
 	}
 	codes, each := h.addToTxn(ctx, c, img, version, &a)
-	for _, t := range txn.Topics {
-		if len(t.Partitions) == 0 && each {
-			continue
+	listed := txn.Topics
+	if each {
+		listed = nil
+		for name, indexes := range protocol.ByTopic(slices.Clone(a.Partitions)) {
+			listed = append(listed, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: name, Partitions: indexes})
 		}
+	}
+	for _, t := range listed {
 		topic := kmsg.AddPartitionsToTxnResponseTransactionTopic{Topic: t.Topic}
-		for _, p := range listed(t.Partitions, each) {
+		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{Partition: p, ErrorCode: codes(t.Topic, p)})
 		}
 		topics = append(topics, topic)
@@ -125,16 +129,6 @@ func (h *Handlers) addToTxn(ctx context.Context, c *server.Ctx, img *metadata.Im
 		}
 		return 0
 	}, true
-}
-
-// listed returns the partitions of a topic that the answer has; see addToTxn.
-func listed(partitions []int32, each bool) []int32 {
-	if !each {
-		return partitions
-	}
-	once := slices.Clone(partitions)
-	slices.Sort(once)
-	return slices.Compact(once)
 }
 
 // fencedBefore returns the code for a fenced producer that clients know: before the version that since names, it was

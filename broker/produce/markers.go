@@ -36,15 +36,12 @@ func (h *Handler) WriteMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersReq
 		m := &coordinator.Marker{TransactionVersion: int16(in.TransactionVersion), TxnMarker: record.TxnMarker{
 			ProducerID: in.ProducerID, ProducerEpoch: in.ProducerEpoch, CoordinatorEpoch: in.CoordinatorEpoch, Commit: in.Committed}}
 		out := kmsg.WriteTxnMarkersResponseMarker{ProducerID: in.ProducerID}
-		for _, t := range in.Topics {
-			if len(t.Partitions) == 0 {
-				continue
-			}
-			answers := make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))
-			out.Topics = append(out.Topics, kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic, Partitions: answers})
-			for k, index := range t.Partitions {
+		for name, indexes := range protocol.ByTopic(partitionsOf(in.Topics)) {
+			answers := make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(indexes))
+			out.Topics = append(out.Topics, kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: name, Partitions: answers})
+			for k, index := range indexes {
 				answers[k].Partition = index
-				if !view.ByName(t.Topic).Exists(index) {
+				if !view.ByName(name).Exists(index) {
 					answers[k].ErrorCode = kerr.UnknownTopicOrPartition.Code
 					continue
 				}
@@ -55,11 +52,11 @@ func (h *Handler) WriteMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersReq
 					answers[k].ErrorCode = kerr.UnknownServerError.Code
 					continue
 				}
-				if t.Topic == protocol.ConsumerOffsetsTopic {
+				if name == protocol.ConsumerOffsetsTopic {
 					answers[k].ErrorCode = offsetsCode(endOffsets(ctx, index, m))
 					continue
 				}
-				parts = append(parts, h.writeMarker(view, t.Topic, index, m))
+				parts = append(parts, h.writeMarker(view, name, index, m))
 				codes = append(codes, &answers[k].ErrorCode)
 			}
 		}
@@ -76,17 +73,23 @@ func (h *Handler) WriteMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersReq
 	return resp
 }
 
+func partitionsOf(topics []kmsg.WriteTxnMarkersRequestMarkerTopic) (all []protocol.TopicPartition) {
+	for _, t := range topics {
+		for _, index := range t.Partitions {
+			all = append(all, protocol.TopicPartition{Topic: t.Topic, Partition: index})
+		}
+	}
+	return all
+}
+
 // refuseMarkers answers a request with a marker that can't be written.
 func refuseMarkers(req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 	resp := req.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
 	for _, m := range req.Markers {
 		out := kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
-		for _, t := range m.Topics {
-			if len(t.Partitions) == 0 {
-				continue
-			}
-			topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
-			for _, i := range t.Partitions {
+		for name, indexes := range protocol.ByTopic(partitionsOf(m.Topics)) {
+			topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: name}
+			for _, i := range indexes {
 				topic.Partitions = append(topic.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: i, ErrorCode: kerr.UnknownServerError.Code})
 			}
 			out.Topics = append(out.Topics, topic)

@@ -56,15 +56,18 @@ func (m *maker) body(msg *wire.Message, version int16) map[string]any {
 			}
 			fields = m.structure(msg.Name, msg.Fields, version)
 		}
-	case "WriteTxnMarkers": // D12: nor when a marker has no partition
+	case "WriteTxnMarkers": // D12: nor when a marker has no partition, or one twice
 		markers, _ := fields["Markers"].([]any)
 		fields["Markers"] = slices.DeleteFunc(markers, func(m any) bool {
-			partitions := 0
+			partitions, distinct := 0, map[[2]any]bool{}
 			scenario.Visit(m.(map[string]any), "Topics.PartitionIndexes", func(t map[string]any, _ string, _ int) {
 				list, _ := t["PartitionIndexes"].([]any)
 				partitions += len(list)
+				for _, index := range list {
+					distinct[[2]any{t["Name"], index}] = true
+				}
 			})
-			return partitions == 0
+			return partitions == 0 || len(distinct) < partitions
 		})
 	case "AddRaftVoter", "UpdateRaftVoter": // K24: Kafka's controller would end
 		scenario.Visit(fields, "Listeners.Name", func(l map[string]any, _ string, _ int) {

@@ -203,6 +203,9 @@ func unexplained(found []oracle.Difference) bool {
 func shape(name string, v any) any {
 	switch v := v.(type) {
 	case map[string]any:
+		if v["IsInternal"] == true { // the ids of these topics are named in the order of their appearance
+			delete(v, "TopicId")
+		}
 		for field := range v {
 			v[field] = shape(field, v[field])
 		}

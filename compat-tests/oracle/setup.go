@@ -151,6 +151,9 @@ func (s *Side) LeadByTheFirst() error {
 			return err
 		}
 	}
+	if _, err := s.makeTopic(c, "__share_group_state", 50, []any{}); err != nil {
+		return err
+	}
 	answer, err := s.call(c, "DescribeQuorum", 0, map[string]any{"Topics": []any{
 		map[string]any{"TopicName": "__cluster_metadata", "Partitions": []any{map[string]any{"PartitionIndex": 0}}}}})
 	if err != nil {
