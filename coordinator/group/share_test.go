@@ -191,6 +191,7 @@ func (s shareStorm) blow(d time.Duration) {
 	}
 	s.states.before, s.states.after = unreliable, unreliable
 	log := &stormLog{storm: s.storm, epoch: 1}
+	s.logs[0] = log
 	s.c.Lead(0, 1, stormLeader{log, 1})
 
 	var clients sync.WaitGroup
@@ -249,9 +250,12 @@ func (s shareStorm) visit(m *shareClient, held *sync.Map) {
 
 // insist repeats a request while its error may go away.
 func (s shareStorm) insist(request func() error) {
-	for range 1000 {
+	for attempt := range 1000 {
 		if !kerr.IsRetriable(request()) {
 			return
+		}
+		if log := s.logs[0]; attempt > 10 { // followers catch up in the end, also if nothing more is written
+			log.change(func() { log.high = log.end })
 		}
 		s.pause(20 * time.Millisecond)
 	}
