@@ -459,9 +459,12 @@ func newTopic(b *dynamicBroker) string {
 
 // shareBeat sends a heartbeat of a share group's member, whose topic does not exist.
 func (b *dynamicBroker) shareBeat(group, member string, epoch int32) (got *kmsg.ShareGroupHeartbeatResponse) {
+	client, err := kgo.NewClient(seeds(b.n.bootstrap)) // that of b.rpc has only older requests
+	must(b.t, err)
+	defer client.Close()
 	req := &kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: []string{"missing"}}
 	eventually(b.t, patience, "the coordinator of "+group, func() bool {
-		got = call[*kmsg.ShareGroupHeartbeatResponse](b.rpc, req)
+		got = call[*kmsg.ShareGroupHeartbeatResponse](rpc{b.t, client, 1}, req)
 		return !kerr.IsRetriable(kerr.ErrorForCode(got.ErrorCode))
 	})
 	return got

@@ -138,7 +138,7 @@ func (s *Side) placed(name string, partitions int, configs []any) map[string]any
 	return topic
 }
 
-// LeadByTheFirst makes the first node the coordinator of all groups and transactions, and finds the active controller.
+// LeadByTheFirst makes the first node the coordinator of all groups, share partitions and transactions, and finds the active controller.
 func (s *Side) LeadByTheFirst() error {
 	c, err := wire.Dial(s.Address)
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *Side) LeadByTheFirst() error {
 	}
 	defer c.Close()
 	compacted := map[string]any{"Name": "cleanup.policy", "Value": "compact"}
-	for topic, partitions := range map[string]int{"__consumer_offsets": 5, "__transaction_state": 50} {
+	for topic, partitions := range map[string]int{"__consumer_offsets": 5, "__transaction_state": 50, "__share_group_state": 50} {
 		if _, err := s.makeTopic(c, topic, partitions, []any{compacted}); err != nil {
 			return err
 		}
