@@ -2,6 +2,7 @@ package compat
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -94,7 +95,7 @@ func randomShareSessions(t *testing.T, n *node, seed uint64) (lines []string) {
 			}
 			own.AcknowledgementBatches = append(own.AcknowledgementBatches, ack)
 		}
-		if step == 0 { // until the share partition is loaded
+		if step < 3 { // until the share partition is loaded, and Apache Kafka has let go of it after the first fetch
 			req.MaxWaitMillis = 20_000
 		}
 		req.GroupID, req.MemberID, req.ShareSessionEpoch = &name, new(fmt.Sprint(member)), epochs[member]
@@ -114,4 +115,35 @@ func randomShareSessions(t *testing.T, n *node, seed uint64) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// A second session beyond the limit, and every request of share groups once they are turned off, get the same answers from both.
+func TestShareRequestsAreRefusedAsByKafka(t *testing.T) {
+	var answers [2][]string
+	for i, start := range []starter{startKafka, startDohle} {
+		dir, ports := t.TempDir(), freePorts(t, 2)
+		p := single(t, filepath.Join(dir, "data"), ports[0], ports[1]).with(props{"group.share.max.share.sessions": "1", "group.share.max.size": "1"})
+		r := newestRPC(t, start(t, dir, p, "-t", clusterID, "--standalone"))
+		note := func(requests ...kmsg.Request) {
+			for _, req := range requests {
+				text, err := json.Marshal(call[kmsg.Response](r, req))
+				must(t, err)
+				answers[i] = append(answers[i], fmt.Sprintf("%s %s", kmsg.NameForKey(req.Key()), text))
+			}
+		}
+		fetch := &kmsg.ShareFetchRequest{GroupID: new("g"), MemberID: new("b")}
+		note(&kmsg.ShareFetchRequest{GroupID: new("g"), MemberID: new("a")}, fetch)
+		note(&kmsg.UpdateFeaturesRequest{TimeoutMillis: 30_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "share.version", UpgradeType: 2}}})
+		eventually(t, patience, "share groups are off", func() bool {
+			return call[*kmsg.ShareFetchResponse](r, fetch).ErrorCode == kerr.UnsupportedVersion.Code
+		})
+		note(fetch, &kmsg.ShareAcknowledgeRequest{}, &kmsg.ShareGroupHeartbeatRequest{GroupID: "g"}, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"g"}},
+			&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}},
+			&kmsg.AlterShareGroupOffsetsRequest{GroupID: "g"}, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "g"})
+	}
+	for i, want := range answers[0] {
+		if got := answers[1][i]; got != want {
+			t.Errorf("Kafka: %s\nDohle: %s", want, got)
+		}
+	}
 }
