@@ -91,6 +91,13 @@ func TestAShareGroupShowsItsStartOffsetsAndAllReaders(t *testing.T) {
 	page := r.read("/group?id=billing")
 	require.Contains(t, page, "Stable, 2 members, lag 2")
 	require.Contains(t, page, "Start offset End offset Read by orders-0 2 1 3 one, two")
+
+	require.NotContains(t, r.read("/"), "dead letters")
+	_, err := client.Request(t.Context(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "billing",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "errors.deadletterqueue.topic.name", Value: new("dlq.orders")}}}}})
+	require.NoError(t, err)
+	require.Contains(t, r.read("/"), "To get them, create topic dlq.orders")
 }
 
 func TestAStreamsGroupShowsWhatItsTasksRead(t *testing.T) {
@@ -106,6 +113,14 @@ func TestAStreamsGroupShowsWhatItsTasksRead(t *testing.T) {
 		return err == nil && len(resp.ActiveTasks) > 0
 	})
 	require.Contains(t, r.read("/group?id=billing"), "orders-0 none 0 biller orders-1 none 0 biller")
+	require.NotContains(t, r.read("/"), "gets no tasks")
+
+	join.Group, join.Topology.Subtopologies[0].SourceTopics = "lacking", []string{"missing"}
+	r.until(func() bool {
+		resp, err := join.RequestWith(t.Context(), client.SeedBrokers()[0])
+		return err == nil && resp.ErrorCode == 0
+	})
+	require.Contains(t, r.read("/"), "Streams group lacking gets no tasks")
 }
 
 func TestManyGroupsOfALargeTopicCostBoundedMemory(t *testing.T) {

@@ -51,6 +51,9 @@ func (v *visit) overview() (any, error) {
 	})
 	s.silent, v.silent = v.silent, nil
 	o := &overview{Problems: s.problems(), Brokers: brokersOf(img, s.silent)}
+	if len(s.silent) == 0 { // or the page would wait for them again
+		o.Problems = append(o.Problems, v.groupProblems(img)...)
+	}
 	if s.quorum != nil {
 		o.Controllers = controllersOf(s.quorum)
 	}

@@ -99,16 +99,67 @@ func TestShareSessionsAreLimitedAndEndWithTheirConnection(t *testing.T) {
 	})
 }
 
-func TestAMemberThatComesBackObeysOffsetsThatWereResetMeanwhile(t *testing.T) {
+func TestOffsetsThatWereResetAreObeyedWhateverFormerMembersDo(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		start, reset int64
+		closes       bool
+	}{{"it closes its session and keeps the connection", 0, 1, true}, {"it hangs", 0, 0, false}, {"it has never got a record", -1, 0, true}} {
+		t.Run(c.name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, n *dohletest.Network) {
+				b := dohletest.Start(t, dohletest.Net(n), jobs)
+				former := newWorker(t, b, 1, shareJobs(t, b, c.start), "former")
+				write(t, b, "jobs", 2)
+				if former.fetch(); c.closes {
+					former.epoch = -1
+				}
+				require.NoError(t, former.acknowledge(inflight.Accept, 0, 1))
+				next := newWorker(t, b, 1, shareJobs(t, b, c.reset), "next")
+				got := next.fetch()
+				if strings.HasPrefix(got, "NOT_LEADER") {
+					got = next.fetch()
+				}
+				require.Equal(t, fmt.Sprintf("%d-1#1", c.reset), got)
+			})
+		})
+	}
+}
+
+func TestALargeShareFetchDoesNotWait(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
 		b := dohletest.Start(t, dohletest.Net(n), jobs)
-		w := newWorker(t, b, 1, shareJobs(t, b, 0), "a")
-		write(t, b, "jobs", 2)
-		require.Equal(t, "0-1#1", w.fetch())
-		w.epoch = -1 // it closes the session and keeps its connection
-		require.NoError(t, w.acknowledge(inflight.Accept, 0, 1))
-		shareJobs(t, b, 1)
-		require.Equal(t, "1-1#1", w.fetch())
+		id := shareJobs(t, b, 0)
+		for _, c := range []struct {
+			partitions, step, forgotten int32
+			waits                       bool
+		}{{10, 1, 10, true}, {300, 1, 0, false}, {5000, 0, 0, false}, {1, 1, 5000, false}} {
+			req := &kmsg.ShareFetchRequest{GroupID: new("workers"), MemberID: new("a"), MaxWaitMillis: 1000, MinBytes: 1, MaxBytes: 1, MaxRecords: 1,
+				Topics: []kmsg.ShareFetchRequestTopic{{TopicID: id}}, ForgottenTopicsData: []kmsg.ShareFetchRequestForgottenTopicsData{{Partitions: make([]int32, c.forgotten)}}}
+			for i := range c.partitions {
+				req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: i * c.step})
+			}
+			began := time.Now()
+			require.Zero(t, ask[*kmsg.ShareFetchResponse](t, b, req).ErrorCode)
+			require.Equal(t, c.waits, time.Since(began) >= time.Second, "%+v", c)
+			time.Sleep(time.Millisecond) // the session ends with its connection
+		}
+	})
+}
+
+func TestOnlyRecordsGetDeadLettersAndARefusedOneCostsNoOthers(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), jobs, dohletest.Topic("dlq.jobs", 1, "errors.deadletterqueue.group.enable", "true", "cleanup.policy", "compact"))
+		w := newWorker(t, b, 1, shareJobs(t, b, 0, withLetters...), "a")
+		c := client(t, b, kgo.TransactionalID("x"), kgo.DefaultProduceTopic("jobs"))
+		defer c.Close()
+		require.NoError(t, c.BeginTransaction())
+		require.NoError(t, c.ProduceSync(t.Context(), kgo.KeyStringRecord("a", "first"), kgo.StringRecord("no key"), kgo.KeyStringRecord("b", "last")).FirstErr())
+		require.NoError(t, c.EndTransaction(t.Context(), kgo.TryCommit))
+		b.WaitTransactionEnd("x")
+		require.Equal(t, "0-3#1", w.fetch())
+		require.NoError(t, w.acknowledge(inflight.Reject, 0, 3))
+		b.WaitShareGroupCaughtUp("workers", "jobs")
+		require.Equal(t, []string{"0 first", "2 last"}, deadLetters(t, b))
 	})
 }
 

@@ -46,6 +46,10 @@ func shareJobs(t *testing.T, b *dohletest.Broker, start int64, configs ...string
 	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	req.GroupID, req.Topics = "workers", []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: start}}}}
 	resp, err := req.RequestWith(t.Context(), c)
+	for try := 0; try < 10 && err == nil && kerr.IsRetriable(kerr.ErrorForCode(resp.ErrorCode)); try++ { // the coordinator's topic is new
+		time.Sleep(100 * time.Millisecond)
+		resp, err = req.RequestWith(t.Context(), c)
+	}
 	require.NoError(t, err)
 	require.Zero(t, resp.ErrorCode)
 	require.Zero(t, resp.Topics[0].Partitions[0].ErrorCode)

@@ -73,6 +73,9 @@ func (p *page) groups(ctx context.Context, b *broker.Broker) {
 		counts[class{g.Kind, g.State}]++
 		counts[class{g.Kind, ""}]++
 		p.add(groupMembers, float64(len(g.Members)), g.ID)
+		if g.Kind == membership.KindShare && ctx.Err() == nil {
+			p.backlog(ctx, b, g.ID)
+		}
 		for tp, committed := range g.Committed {
 			number := strconv.Itoa(int(tp.Partition))
 			p.add(groupOffset, float64(committed), g.ID, tp.Topic, number)

@@ -1,8 +1,10 @@
 package metrics
 
 import (
+	"context"
 	"strconv"
 
+	"github.com/dohle-io/dohle/broker"
 	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/broker/share/inflight"
 )
@@ -24,5 +26,17 @@ func (p *page) deliveries(m *share.Manager) {
 		}
 		p.add(shareInFlight, float64(s.End-s.Start), s.Group, s.Topic, number)
 		p.add(shareLocked, float64(locked), s.Group, s.Topic, number)
+	}
+}
+
+// backlog adds the lag of a share group that this broker coordinates, in the partitions whose brokers answer in time.
+func (p *page) backlog(ctx context.Context, b *broker.Broker, group string) {
+	topics, _ := b.Groups().Shares().DescribeOffsets(ctx, group, nil)
+	for _, t := range topics {
+		for _, o := range t.Partitions {
+			if o.Lag >= 0 {
+				p.add(groupLag, float64(o.Lag), group, t.Topic, strconv.Itoa(int(o.Partition)))
+			}
+		}
 	}
 }

@@ -20,7 +20,7 @@ kafka_server_brokertopicmetrics_bytesin_total{topic="orders"} 0.5
 # HELP kafka_server_replicamanager_leadercount Partitions that this broker leads.
 # TYPE kafka_server_replicamanager_leadercount gauge
 kafka_server_replicamanager_leadercount 3
-# HELP kafka_consumergroup_lag Records behind it that the group has not committed.
+# HELP kafka_consumergroup_lag Records behind it that the group has not committed; for a share group, those it is not done with.
 # TYPE kafka_consumergroup_lag gauge
 kafka_consumergroup_lag{consumergroup="a\"b\\c\n",topic="t",partition="0"} 7
 `, string(p.text()))

@@ -181,7 +181,7 @@ var Table = [metricCount]Metric{
 
 	groupMembers: {"kafka_consumergroup_members", gauge, "consumergroup", "Members of a group that this broker coordinates.", "kafka_exporter"},
 	groupOffset:  {"kafka_consumergroup_current_offset", gauge, "consumergroup,topic,partition", "Committed offset of the group.", "kafka_exporter"},
-	groupLag:     {"kafka_consumergroup_lag", gauge, "consumergroup,topic,partition", "Records behind it that the group has not committed.", "kafka_exporter"},
+	groupLag:     {"kafka_consumergroup_lag", gauge, "consumergroup,topic,partition", "Records behind it that the group has not committed; for a share group, those it is not done with.", "kafka_exporter"},
 
 	shareSessions:     {"kafka_server_sharesessioncache_sharesessionscount", gauge, "", "Members of share groups that fetch from this broker.", "kafka.server:type=ShareSessionCache,name=ShareSessionsCount"},
 	shareEvictions:    {"kafka_server_sharesessioncache_sharesessionevictions_total", counter, "", "Share sessions that ended because their connection closed.", "kafka.server:type=ShareSessionCache,name=ShareSessionEvictionsPerSec"},

@@ -21,6 +21,10 @@ func (m *Manager) Acknowledge(c *server.Ctx, req *kmsg.ShareAcknowledgeRequest) 
 	}
 	var list []acknowledgement
 	for _, t := range req.Topics {
+		if !c.Grow(len(t.Partitions) * entryBytes) {
+			resp.ErrorCode = kerr.InvalidRequest.Code
+			return resp
+		}
 		for _, p := range t.Partitions {
 			list = append(list, acknowledgement{key: key{t.TopicID, p.Partition}, acks: acksOf(p.AcknowledgementBatches)})
 		}

@@ -31,8 +31,18 @@ const (
 	headerMessage    = "__dlq.errors.message"
 )
 
+// letterWriter writes the dead letters of a share partition.
+type letterWriter struct {
+	*partition
+	from   originals
+	unsure bool // some of the letters that are due may have been written
+	singly bool // the topic has refused a batch, perhaps because of one letter in it
+}
+
 // archive writes dead letters until none is due. With unsure, some of those that are due may have been written.
 func (p *partition) archive(unsure bool) {
+	w := &letterWriter{partition: p, from: originals{p: p, last: -1}, unsure: unsure}
+	defer w.from.reader.Close()
 	for p.ctx.Err() == nil {
 		p.mu.Lock()
 		due := p.window.Failed()
@@ -42,7 +52,7 @@ func (p *partition) archive(unsure bool) {
 			p.work.send()
 			return
 		}
-		done, err := p.writeLetters(due, &unsure)
+		done, err := w.write(due)
 		if p.ctx.Err() != nil || err != nil && !errors.Is(err, errRefused) {
 			p.pause(err, "dead letters of a share group can't be written yet")
 			continue
@@ -60,10 +70,10 @@ func (p *partition) archive(unsure bool) {
 	}
 }
 
-// writeLetters writes one batch of dead letters, or if unsure looks for those of the last batch. It returns the records
+// write writes one batch of dead letters, or if unsure looks for those of the last batch. It returns the records
 // that have theirs, or with errRefused those that will get none.
-func (p *partition) writeLetters(due []inflight.Failed, unsure *bool) (done []inflight.Failed, err error) {
-	if *unsure {
+func (p *letterWriter) write(due []inflight.Failed) (done []inflight.Failed, err error) {
+	if p.unsure {
 		if err := clock.Sleep(p.ctx, p.m.o.Clocks.Real, letterLease); err != nil {
 			return nil, err
 		}
@@ -72,25 +82,29 @@ func (p *partition) writeLetters(due []inflight.Failed, unsure *bool) (done []in
 	if err != nil {
 		return due, err
 	}
-	if *unsure {
+	if p.unsure {
 		done, err = p.findLetters(to, due)
 		if errors.Is(err, errRefused) { // brokers may not read the topic: a second letter is better than none
 			err = nil
 		}
-		*unsure = err != nil
+		p.unsure = err != nil
 		return done, err
 	}
 	batch, done, err := p.letters(due, to.maxBytes)
-	if err == nil {
-		err = p.renewLease()
+	if batch == nil {
+		return done, err
 	}
-	if err != nil {
+	if err := p.renewLease(); err != nil {
 		return nil, err
 	}
 	if err = to.produce(p.ctx, batch); err == nil {
-		p.m.Counts.DeadLetters.Add(int64(len(done)))
+		p.m.Counts.DeadLetters.Add(int64(batch.Count()))
 	}
-	*unsure = err != nil && !errors.Is(err, errRefused)
+	if errors.Is(err, errRefused) && batch.Count() > 1 {
+		p.singly = true
+		return nil, nil
+	}
+	p.unsure = err != nil && !errors.Is(err, errRefused)
 	return done, err
 }
 
@@ -113,11 +127,10 @@ func (p *partition) renewLease() error {
 const maxLetterOverhead = 48
 
 // letters returns a batch with the letters of the first records that are due, and those records one by one. A letter
-// has no copy of key and value if the log has deleted them, or if they don't fit into a batch.
-func (p *partition) letters(due []inflight.Failed, maxBytes int) (_ record.Batch, done []inflight.Failed, _ error) {
+// has no copy of key and value if the log has deleted them, or if they don't fit into a batch. Transaction markers get
+// no letter, nor do offsets that compaction has removed, unless a member has rejected them. If there is nothing else, the batch is nil.
+func (p *letterWriter) letters(due []inflight.Failed, maxBytes int) (_ record.Batch, done []inflight.Failed, _ error) {
 	copies := config.ErrorsDeadletterqueueCopyRecordEnable.Get(p.m.settings(p.group).config)
-	from := originals{p: p, last: -1}
-	defer from.reader.Close()
 	b := record.NewBuilder(record.NewOptions())
 fill:
 	for _, f := range due {
@@ -127,12 +140,15 @@ fill:
 			for _, h := range headers {
 				size += len(h.Key) + len(h.Value)
 			}
-			var r record.Record
-			if copies {
-				var err error
-				if r, err = from.at(offset); err != nil {
-					return nil, nil, err
-				}
+			r, absent, err := p.from.at(offset)
+			switch {
+			case err != nil:
+				return nil, nil, err
+			case absent && (!f.Rejected || p.from.marker && p.from.last == offset):
+				done = append(done, f)
+				continue
+			case !copies:
+				r.Key, r.Value = nil, nil
 			}
 			if b.Size()+size+len(r.Key)+len(r.Value) > maxBytes {
 				if b.Len() > 0 {
@@ -141,10 +157,13 @@ fill:
 				r.Key, r.Value = nil, nil
 			}
 			b.Add(p.m.now(), r.Key, r.Value, headers...)
-			if done = append(done, f); b.Size() >= letterBatchBytes {
+			if done = append(done, f); p.singly || b.Size() >= letterBatchBytes {
 				break fill
 			}
 		}
+	}
+	if b.Len() == 0 {
+		return nil, done, nil
 	}
 	batch, err := b.Build()
 	return batch, done, err
@@ -196,37 +215,43 @@ func (p *partition) findLetters(in *letterTopic, due []inflight.Failed) (found [
 	return found, err
 }
 
-// originals reads records of the partition's log at ascending offsets, and decodes each batch once.
+// originals reads records of the partition's log. While the offsets ascend, it decodes each batch once.
 type originals struct {
 	p      *partition
 	reader record.Reader
+	asked  int64 // the offset of the last call
+	marker bool  // reader has a transaction marker
 	last   int64 // offset of the batch in reader
 	more   bool  // reader is at a record
 }
 
 // at returns the record at an offset, valid until the next call; an empty one if it is deleted or damaged.
-func (o *originals) at(offset int64) (none record.Record, _ error) {
-	if offset > o.last {
+// absent says that the offset is a transaction marker, or that compaction has removed it.
+func (o *originals) at(offset int64) (none record.Record, absent bool, _ error) {
+	if offset < o.asked {
+		o.last = -1
+	}
+	if o.asked = offset; offset > o.last {
 		log := o.p.log.Log()
 		stored, err := log.ReadBytes(offset, 1, log.LogEndOffset())
 		if errors.Is(err, kerr.OffsetOutOfRange) {
-			return none, nil
+			return none, false, nil
 		}
 		if len(stored) == 0 {
-			return none, err
+			return none, false, err
 		}
 		batch, err := record.Stored(stored).Batch(o.p.m.o.Codecs)
 		if err != nil {
-			return none, nil
+			return none, false, nil
 		}
 		o.reader.Reset(batch, o.p.m.o.Codecs, 0)
-		o.last, o.more = batch.LastOffset(), o.reader.Next()
+		o.last, o.marker, o.more = batch.LastOffset(), batch.IsControl(), o.reader.Next()
 	}
 	for o.more && o.reader.Record().Offset < offset {
 		o.more = o.reader.Next()
 	}
 	if !o.more || o.reader.Record().Offset != offset {
-		return none, nil
+		return none, o.reader.Err() == nil, nil
 	}
-	return *o.reader.Record(), nil
+	return *o.reader.Record(), o.marker, nil
 }

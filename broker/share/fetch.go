@@ -21,11 +21,18 @@ const (
 	recordLimit    = 1
 )
 
+// A request that waits has no part in the server's memory budget. So a large one reserves memory, and does not wait.
+const (
+	maxWaitingEntries = 4096
+	entryBytes        = 400 // about what a partition of a request takes until it is answered
+)
+
 // fetch is one ShareFetch in progress.
 type fetch struct {
 	m       *Manager
 	c       *server.Ctx
 	req     *kmsg.ShareFetchRequest
+	maxWait time.Duration
 	session *session
 	sources []source // the partitions of the session
 }
@@ -43,7 +50,12 @@ type source struct {
 // Fetch answers ShareFetch. It stores the request's acknowledgements, then locks records for the member, and waits as
 // long as the request allows if there are too few.
 func (m *Manager) Fetch(c *server.Ctx, req *kmsg.ShareFetchRequest) server.Answer {
-	f := &fetch{m: m, c: c, req: req}
+	f := &fetch{m: m, c: c, req: req, maxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond}
+	if entries, missing := m.measure(req); entries > maxWaitingEntries || missing > maxMissing {
+		if f.maxWait = 0; !c.Grow(entries * entryBytes) {
+			return f.refuse(kerr.InvalidRequest)
+		}
+	}
 	ctx, acks := c.Park(), acknowledgementsOf(req)
 	if err := f.begin(acks != nil); err != nil {
 		if errors.Is(err, kerr.ShareSessionLimitReached) { // the client would ask again at once
@@ -65,6 +77,26 @@ func (m *Manager) Fetch(c *server.Ctx, req *kmsg.ShareFetchRequest) server.Answe
 	return f.answer(acks)
 }
 
+// measure returns the size of a request in entries of lists, and how many of its partitions do not exist.
+func (m *Manager) measure(req *kmsg.ShareFetchRequest) (entries, missing int) {
+	view := m.o.Replicas.View()
+	for _, t := range req.Topics {
+		entries += 1 + len(t.Partitions)
+		for _, p := range t.Partitions {
+			if !view.ByID(t.TopicID).Exists(p.Partition) {
+				missing++
+			}
+			for _, b := range p.AcknowledgementBatches {
+				entries += 1 + len(b.AcknowledgeTypes)/entryBytes
+			}
+		}
+	}
+	for _, t := range req.ForgottenTopicsData {
+		entries += 1 + len(t.Partitions)
+	}
+	return entries, missing
+}
+
 // acknowledgementsOf returns one for each partition of a request; nil if none has anything in it.
 func acknowledgementsOf(req *kmsg.ShareFetchRequest) (list []acknowledgement) {
 	for _, t := range req.Topics {
@@ -80,7 +112,7 @@ func acknowledgementsOf(req *kmsg.ShareFetchRequest) (list []acknowledgement) {
 
 // remaining returns how long the request may still wait.
 func (f *fetch) remaining() time.Duration {
-	return time.Duration(f.req.MaxWaitMillis)*time.Millisecond - f.m.o.Clocks.Real.Now().Sub(f.c.Now)
+	return f.maxWait - f.m.o.Clocks.Real.Now().Sub(f.c.Now)
 }
 
 // begin checks the request, opens or continues its session, and lists the partitions.
@@ -182,10 +214,14 @@ func (f *fetch) collect(ctx context.Context) error {
 		f.wait(ctx, live)
 	}
 	for _, s := range live {
-		if s.unsaved {
-			if s.err = f.m.save(f.c.Context, s.p)[0]; s.err != nil {
-				s.undo(f.session.member)
-			}
+		if len(s.acquired) == 0 {
+			continue
+		}
+		if s.err = readable(f.c, s.name, view.ByID(s.topic), s.index); s.err == nil && s.unsaved { // rights may have changed during the wait
+			s.err = f.m.save(f.c.Context, s.p)[0]
+		}
+		if s.err != nil {
+			s.undo(f.session.member)
 		}
 	}
 	return nil

@@ -32,30 +32,38 @@ type letterTopic struct {
 	*metadata.Topic
 	m        *Manager
 	index    int32
-	maxBytes int           // max.message.bytes
+	maxBytes int           // of a batch
 	timeout  time.Duration // of a request: long enough for the cluster to replace a leader that hangs
+}
+
+// CheckLetterTopic returns what must be done before a broker with this configuration can write dead letters to a topic.
+func CheckLetterTopic(img *metadata.Image, broker config.View, name string) error {
+	exists, prefix := img.Topics.ByName(name) != nil, config.ErrorsDeadletterqueueTopicNamePrefix.Get(broker)
+	switch {
+	case name == "" || !strings.HasPrefix(name, prefix):
+		return fmt.Errorf("set errors.deadletterqueue.topic.name of the group to a name that begins with %q", prefix)
+	case exists && !config.ErrorsDeadletterqueueGroupEnable.Get(config.TopicView(broker, img.Configs.Topic(name))):
+		return fmt.Errorf("set errors.deadletterqueue.group.enable=true on topic %s", name)
+	case !exists && !config.ErrorsDeadletterqueueAutoCreateTopicsEnable.Get(broker):
+		return fmt.Errorf("create topic %s, or set errors.deadletterqueue.auto.create.topics.enable=true on the brokers", name)
+	}
+	return nil
 }
 
 // letterTopic returns where the partition's dead letters go now. It creates the topic if that is allowed.
 func (p *partition) letterTopic() (*letterTopic, error) {
 	for attempt := 0; ; attempt++ {
 		set := p.m.settings(p.group)
-		img, broker := set.view.Image, set.view.Config
-		name, prefix := config.ErrorsDeadletterqueueTopicName.Get(set.config), config.ErrorsDeadletterqueueTopicNamePrefix.Get(broker)
+		img, broker, name := set.view.Image, set.view.Config, config.ErrorsDeadletterqueueTopicName.Get(set.config)
 		topic, own := img.Topics.ByName(name), config.TopicView(broker, img.Configs.Topic(name))
-		var err error
+		err := CheckLetterTopic(img, broker, name)
 		switch {
-		case name == "":
-			err = fmt.Errorf("%w: the group has no errors.deadletterqueue.topic.name any more", errRefused)
-		case !strings.HasPrefix(name, prefix):
-			err = fmt.Errorf("%w: %s does not begin with %q, the brokers' errors.deadletterqueue.topic.name.prefix", errRefused, name, prefix)
-		case topic != nil && !config.ErrorsDeadletterqueueGroupEnable.Get(own):
-			err = fmt.Errorf("%w: set errors.deadletterqueue.group.enable=true on topic %s", errRefused, name)
+		case err != nil:
+			err = fmt.Errorf("%w: %w", errRefused, err)
 		case topic != nil && len(topic.Partitions) > 0:
-			return &letterTopic{Topic: topic, m: p.m, index: p.index % int32(len(topic.Partitions)), maxBytes: int(config.MaxMessageBytes.Get(own)),
-				timeout: config.BrokerSessionTimeoutMs.Get(broker) + 2*time.Second}, nil
-		case !config.ErrorsDeadletterqueueAutoCreateTopicsEnable.Get(broker):
-			err = fmt.Errorf("%w: create topic %s, or set errors.deadletterqueue.auto.create.topics.enable=true on the brokers", errRefused, name)
+			return &letterTopic{Topic: topic, m: p.m, index: p.index % int32(len(topic.Partitions)),
+				maxBytes: min(int(config.MaxMessageBytes.Get(own)), int(config.SegmentBytes.Get(own))),
+				timeout:  config.BrokerSessionTimeoutMs.Get(broker) + 2*time.Second}, nil
 		case attempt == 0:
 			err = p.m.createLetterTopic(p.ctx, name)
 		case attempt < 100: // until this broker's image has it

@@ -4,12 +4,14 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/dohle-io/dohle/broker/replica"
 	"github.com/dohle-io/dohle/broker/share/inflight"
+	"github.com/dohle-io/dohle/coordinator/sharestate"
 )
 
 // partition is a share partition: the records of one partition that are in flight for one group, during one leadership.
@@ -22,21 +24,22 @@ type partition struct {
 	leaderEpoch int32           // at the time of loading; the share coordinator refuses it once a later leader has loaded
 	ctx         context.Context // ends when the partition is dropped; its cause is the error for requests
 	cancel      context.CancelCauseFunc
-	work        signal // for run
+	work        signal      // for run
+	doubted     atomic.Bool // a session has opened since: run checks that the stored state was not reset
 
 	seen *replica.State // the log's role when it was looked at last; guarded by Manager.mu
 
-	mu         sync.Mutex
-	window     *inflight.Window // nil until it is loaded
-	stateEpoch int32
-	floating   bool          // the start offset is not stored, and another leader would choose a later one
-	saved      uint64        // the window's version that is stored
-	saving     chan struct{} // closed when the write in flight has ended; nil = there is none
-	expiry     int64         // no lock expires before this time, at which run looks
-	archiving  bool          // a goroutine writes dead letters
-	waiters    []*waiter     // the oldest first
-	batches    []inflight.LogBatch
-	positions  []int // of batches, and of their end
+	mu        sync.Mutex
+	window    *inflight.Window     // nil until it is loaded
+	stored    sharestate.Partition // as it was read or written last, without batches; with Err the last write may have failed
+	floating  bool                 // the start offset is not stored, and another leader would choose a later one
+	saved     uint64               // the window's version that is stored
+	saving    chan struct{}        // closed when the request to the share coordinator has ended; nil = there is none
+	expiry    int64                // no lock expires before this time, at which run looks
+	archiving bool                 // a goroutine writes dead letters
+	waiters   []*waiter            // the oldest first
+	batches   []inflight.LogBatch
+	positions []int // of batches, and of their end
 }
 
 // stillLedLocked reports whether this broker has led the partition ever since it was loaded. If it has missed a leader
@@ -151,7 +154,7 @@ func (p *partition) dequeue(w *waiter) {
 func (p *partition) hasTurn(w *waiter) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.window == nil || !slices.Contains(p.frontLocked(), w) {
+	if p.window == nil || w.eager && !slices.Contains(p.frontLocked(), w) {
 		return false
 	}
 	_, open := p.window.Next(&p.m.settings(p.group).Rules)

@@ -72,6 +72,10 @@ func (p *partition) acquireLocked(s storage.Slice, next int64, demand *inflight.
 		p.window.Skip(first, false)
 		return nil, nil
 	}
+	if !slices.ContainsFunc(p.batches, func(b inflight.LogBatch) bool { return !b.Aborted }) { // as a whole, however few records are wanted
+		p.window.Skip(p.batches[len(p.batches)-1].Last+1, false)
+		return nil, nil
+	}
 	demand.Now = p.m.now()
 	p.expectExpiryLocked(demand.Now + set.LockMillis)
 	return p.window.Acquire(demand, p.batches, &set.Rules), nil

@@ -43,6 +43,9 @@ func (p *partition) run() {
 	timer := p.m.o.Clocks.Broker.NewTimer(time.Hour)
 	defer timer.Stop()
 	for p.ctx.Err() == nil {
+		if p.doubted.Swap(false) {
+			p.verify()
+		}
 		p.mu.Lock()
 		if now := p.m.now(); now >= p.expiry {
 			p.expireLocked(now, p.m.settings(p.group))

@@ -59,6 +59,10 @@ func (m *Manager) open(id, member string, conn *server.ConnState) (*session, err
 	if conn != nil {
 		s.conn, conn.Shares = conn.ID, true
 	}
+	for _, p := range g.partitions {
+		p.doubted.Store(true)
+		p.work.send()
+	}
 	g.sessions[member] = s
 	m.sessions++
 	return s, nil

@@ -35,11 +35,34 @@ func (p *partition) load() error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.window, p.stateEpoch, p.floating = inflight.Load(stored.StartOffset, stored.Batches, &set.Rules), stored.StateEpoch, floating
+	p.window, p.floating = inflight.Load(stored.StartOffset, stored.Batches, &set.Rules), floating
+	p.stored = sharestate.Partition{StateEpoch: stored.StateEpoch, StartOffset: list[0].StartOffset, Completed: -1}
 	p.archiveLocked(true)
 	p.m.o.Changed()
 	p.wakeLocked()
 	return nil
+}
+
+// verify drops the partition if the share coordinator has another state than was read or written here. That happens when
+// the offsets of an empty group are reset, or the group is deleted, while a former member still has its session. The
+// state epoch does not always tell.
+func (p *partition) verify() {
+	p.mu.Lock()
+	if p.saving != nil || p.stored.Err != nil { // members are at work, so the group is not new
+		p.mu.Unlock()
+		return
+	}
+	p.saving = make(chan struct{})
+	p.mu.Unlock()
+	list := []sharestate.Partition{{Topic: p.topic, Index: p.index, LeaderEpoch: p.leaderEpoch}}
+	p.m.o.State.Summarize(p.ctx, p.group.id, list)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if is, was := list[0], p.stored; is.Err == nil && (is.StateEpoch != was.StateEpoch || is.StartOffset != was.StartOffset || is.Completed == 0 && was.Completed > 0) {
+		p.m.drop(p, kerr.NotLeaderForPartition)
+	}
+	close(p.saving)
+	p.saving = nil
 }
 
 // save returns when all changes so far to partitions of one group are stored, with an error for each where that failed.
@@ -62,7 +85,7 @@ func (m *Manager) save(ctx context.Context, partitions ...*partition) []error {
 				other = p.saving
 			default:
 				p.saving, wanted[i] = make(chan struct{}), p.window.Version()
-				writes = append(writes, sharestate.Partition{Topic: p.topic, Index: p.index, StateEpoch: p.stateEpoch, LeaderEpoch: p.leaderEpoch})
+				writes = append(writes, sharestate.Partition{Topic: p.topic, Index: p.index, StateEpoch: p.stored.StateEpoch, LeaderEpoch: p.leaderEpoch})
 				writers = append(writers, i)
 				p.window.Unsaved(&writes[len(writes)-1])
 			}
@@ -72,7 +95,7 @@ func (m *Manager) save(ctx context.Context, partitions ...*partition) []error {
 			m.o.State.Write(ctx, partitions[0].group.id, writes)
 		}
 		for n, i := range writers {
-			errs[i] = partitions[i].written(wanted[i], writes[n].Err)
+			errs[i] = partitions[i].written(wanted[i], writes[n])
 		}
 		if other == nil {
 			return errs
@@ -82,12 +105,12 @@ func (m *Manager) save(ctx context.Context, partitions ...*partition) []error {
 }
 
 // written takes the outcome of the write of a version, and returns the error for clients.
-func (p *partition) written(version uint64, err error) error {
+func (p *partition) written(version uint64, write sharestate.Partition) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	close(p.saving)
-	p.saving = nil
-	if err == nil {
+	p.saving, write.Batches = nil, nil
+	if p.stored = write; write.Err == nil {
 		p.saved, p.floating = version, false
 		p.window.Saved(version)
 		p.archiveLocked(false)
@@ -95,7 +118,8 @@ func (p *partition) written(version uint64, err error) error {
 		p.wakeLocked()
 		return nil
 	}
-	if err = clientError("write", err); errors.Is(err, kerr.CoordinatorNotAvailable) {
+	err := clientError("write", write.Err)
+	if errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(write.Err, kerr.UnknownServerError) {
 		p.work.send()
 	} else { // another leader has taken over, or the state was reset or deleted: only what is stored counts
 		p.m.drop(p, err)

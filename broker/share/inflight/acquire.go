@@ -8,6 +8,10 @@ import (
 	"github.com/dohle-io/dohle/coordinator/sharestate"
 )
 
+// maxExcess is how many records beyond those wanted are taken to complete a batch of the log. With the largest
+// Rules.MaxLocks the stored state then fits into a record of 1 MB, even if no two neighbours have the same state.
+const maxExcess = 20_000
+
 // Demand is what a member asks for.
 type Demand struct {
 	Member     string
@@ -122,7 +126,7 @@ func (a *acquisition) from(offset int64) []LogBatch {
 func (a *acquisition) fresh(first, last int64) {
 	enough := min(first+a.most-a.count-1, last)
 	if b := a.from(enough)[0]; b.First <= enough {
-		last = min(last, b.Last)
+		last = min(last, b.Last, enough+maxExcess)
 	} else { // compaction has removed that offset
 		last = enough
 	}

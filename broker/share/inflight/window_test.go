@@ -62,6 +62,16 @@ func TestBatchesAreAcquiredWholeUnlessTheLimitIsExact(t *testing.T) {
 	require.Equal(t, []Range{{10, 11, 1}, {12, 15, 1}}, fetch(w, d, log, usual()))
 }
 
+func TestAHugeBatchIsAcquiredInParts(t *testing.T) {
+	w, log, d := Load(0, nil, usual()), logOf(1_000_000), Demand{Member: "a", MaxRecords: 1}
+	got := fetch(w, d, log, usual())
+	require.Equal(t, []Range{{0, maxExcess, 1}}, got)
+	require.Empty(t, fetch(w, d, log, usual()))
+	require.NoError(t, w.Acknowledge("a", all(Accept, got...), 0, usual()))
+	w.Saved(w.Version())
+	require.Equal(t, []Range{{maxExcess + 1, 2*maxExcess + 1, 1}}, fetch(w, d, log, usual()))
+}
+
 func TestRecordsThatFailAgainAndAgainComeInSmallerPortions(t *testing.T) {
 	w, log := Load(0, nil, usual()), logOf(8)
 	var seen []Range

@@ -106,7 +106,7 @@ type partition struct {
 	index int32
 }
 
-func (a Assignment) set() map[partition]bool {
+func setOf(a Assignment) map[partition]bool {
 	set := map[partition]bool{}
 	for _, t := range a {
 		for _, p := range t.Partitions {
@@ -117,7 +117,7 @@ func (a Assignment) set() map[partition]bool {
 }
 
 func common(a, b Assignment) map[partition]bool {
-	set, other := a.set(), b.set()
+	set, other := setOf(a), setOf(b)
 	maps.DeleteFunc(set, func(p partition, _ bool) bool { return !other[p] })
 	return set
 }
@@ -137,7 +137,7 @@ func requireValid(t require.TestingT, s Spec, out []Assignment) {
 	}
 	for i, a := range out {
 		require.Equal(t, a, normal(a), "in order")
-		for p := range a.set() {
+		for p := range setOf(a) {
 			require.True(t, missing[p], "%v is owned twice or by nobody's subscription", p)
 			delete(missing, p)
 			require.Contains(t, s.Members[i].Topics, p.topic)
