@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/dohle-io/dohle/controller/quorum"
 	"github.com/dohle-io/dohle/internal/memnet"
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
@@ -284,6 +285,7 @@ func TestADiskWithoutSpaceNeverEndsTheNode(t *testing.T) {
 			require.Error(t, err)
 			time.Sleep(time.Minute)
 			require.ErrorContains(t, n.b.Quorum().Trouble(), "waits for space")
+			require.Contains(t, quorum.Consequence(n.b.Quorum().Trouble()), "stop this node")
 			require.True(t, n.b.Store().Dirs()[0].Full())
 			acked.reads(t, n, "t")
 		}

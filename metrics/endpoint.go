@@ -129,7 +129,7 @@ func (e *Endpoint) ready(w http.ResponseWriter, _ *http.Request) {
 	if err := b.Quorum().Trouble(); err == nil || b.Replicas() == nil {
 		answer(w, err)
 	} else {
-		fmt.Fprintf(w, "limited: %v. %s\n", err, quorum.WithoutController)
+		fmt.Fprintf(w, "limited: %v. %s\n", err, quorum.Consequence(err))
 	}
 }
 

@@ -4,8 +4,8 @@
 // # What it owns
 //
 // The directory __cluster_metadata-0 in the metadata log dir, with the same files as Kafka: the log (a storage.Log), the
-// snapshots <end offset>-<epoch>.checkpoint, and quorum-state. There are two files that Kafka does not have:
-// recovery-point-offset-checkpoint and, while a fetched snapshot is installed, <id>.installing.
+// snapshots <end offset>-<epoch>.checkpoint, and quorum-state. There are three files that Kafka does not have:
+// recovery-point-offset-checkpoint, quorum-state.spare and, while a fetched snapshot is installed, <id>.installing.
 //
 // Core is the algorithm: Step(now, event) returns what to write and what to send. It has no I/O, clock, goroutine,
 // global random generator or dependence on map order, so that scripts and simulations are reproducible. Each role has its

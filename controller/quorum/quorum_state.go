@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 
 	"github.com/dohle-io/dohle/internal/vfs"
@@ -17,6 +18,9 @@ import (
 //	version 0 (kraft.version 0): clusterId "", leaderId, leaderEpoch, votedId, appliedOffset 0, currentVoters
 //	version 1 (kraft.version 1): leaderId, leaderEpoch, votedId, votedDirectoryId
 const quorumStateFile = "quorum-state"
+
+// spareStateFile holds the disk space for the next quorum-state, so that a node can start and vote on a full disk. Nobody reads it.
+const spareStateFile = quorumStateFile + ".spare"
 
 const maxQuorumState = 1 << 20 // normally about 100 bytes
 
@@ -127,5 +131,42 @@ func loadQuorumState(fsys vfs.FS, dir string) (st ElectionState, ok bool, err er
 
 // saveQuorumState replaces the file. It is durable on return.
 func saveQuorumState(fsys vfs.FS, dir string, st ElectionState, kraftVersion int16) error {
-	return vfs.WriteFileAtomic(fsys, path.Join(dir, quorumStateFile), appendQuorumState(nil, st, kraftVersion), true)
+	name, spare, data := path.Join(dir, quorumStateFile), path.Join(dir, spareStateFile), appendQuorumState(nil, st, kraftVersion)
+	err := vfs.WriteFileAtomic(fsys, name, data, true)
+	if err == nil {
+		keepSpare(fsys, spare)
+	}
+	if !vfs.NoSpace(err) {
+		return err
+	}
+	if err := overwrite(fsys, spare, data); err != nil {
+		return err
+	}
+	if err := fsys.Rename(spare, name); err != nil {
+		return err
+	}
+	keepSpare(fsys, spare) // at once, before another writer takes the space of the old quorum-state
+	return fsys.SyncDir(dir)
+}
+
+// keepSpare writes the spare file if it is missing or empty.
+func keepSpare(fsys vfs.FS, name string) {
+	if info, err := fsys.Stat(name); err != nil || info.Size() == 0 {
+		_ = vfs.WriteFile(fsys, name, bytes.Repeat([]byte{' '}, 512), false) // the next save tries again
+	}
+}
+
+// overwrite makes data the durable content of a file, in the disk space that the file already has.
+func overwrite(fsys vfs.FS, name string, data []byte) error {
+	f, err := fsys.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = f.WriteAt(data, 0); err == nil {
+		err = f.Truncate(int64(len(data)))
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
 }

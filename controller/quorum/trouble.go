@@ -28,6 +28,15 @@ func (n *Node) Trouble() error {
 	return nil
 }
 
+// Consequence tells an operator what an error of Trouble means for clients.
+func Consequence(trouble error) string {
+	if errors.Is(trouble, errDiskFull) {
+		return "This node learns of no change in the cluster, and makes none. If other brokers take over its partitions and groups, " +
+			"its clients are not told and stand still: make space, or stop this node."
+	}
+	return WithoutController
+}
+
 // inContact reports whether this node leads a majority, or gets answers from a leader.
 func (c *Core) inContact() bool {
 	switch r := c.role.(type) {
@@ -70,7 +79,7 @@ func (l *loop) write(w Write) error {
 	err := storage.WaitForSpace(l.o.Clocks.Real, l.o.Stopping, func() error {
 		err := l.disk.apply(w)
 		if vfs.NoSpace(err) && !l.diskFull.Swap(true) {
-			l.o.Log.Error().Err(err).Msgf("%v: until then this node learns of no change in the cluster, and makes none", errDiskFull)
+			l.o.Log.Error().Err(err).Msgf("%v. %s", errDiskFull, Consequence(errDiskFull))
 		}
 		return err
 	})
