@@ -45,7 +45,7 @@ const largestTopics = 10
 
 func (v *visit) disks() (any, error) {
 	dirs := v.logDirs(nil)
-	page := &disks{Disks: disksOf(dirs, v.reserve())}
+	page := &disks{Disks: v.disksOf(dirs)}
 	for name, bytes := range topicSizes(dirs) {
 		page.Topics = append(page.Topics, topicSize{name, bytes})
 	}
@@ -59,11 +59,25 @@ func (v *visit) reserve() int64 {
 	return config.DohleDiskReserveBytes.Get(v.settings(v.b.Image()).View())
 }
 
-func disksOf(dirs map[int32]*kmsg.DescribeLogDirsResponse, reserve int64) (list []disk) {
+// fullHere reports whether a directory is this node's and full. Only its own node knows when it lacks inodes or quota.
+func (v *visit) fullHere(row disk) bool {
+	if row.Broker != v.b.Ready().NodeID || v.b.Store() == nil {
+		return false
+	}
+	for _, d := range v.b.Store().Dirs() {
+		if d.Path() == row.Path && d.Full() {
+			return true
+		}
+	}
+	return false
+}
+
+func (v *visit) disksOf(dirs map[int32]*kmsg.DescribeLogDirsResponse) (list []disk) {
+	reserve := v.reserve()
 	for _, id := range sortedIDs(dirs) {
 		for _, d := range dirs[id].Dirs {
 			row := disk{Broker: id, Path: d.Dir, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Size: d.TotalBytes, Free: d.UsableBytes}
-			row.Full = row.Size > 0 && row.Free <= min(reserve, row.Size/50)
+			row.Full = row.Size > 0 && row.Free <= min(reserve, row.Size/50) || v.fullHere(row)
 			for _, t := range d.Topics {
 				row.Replicas += len(t.Partitions)
 				for _, p := range t.Partitions {

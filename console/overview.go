@@ -46,7 +46,7 @@ func (v *visit) overview() (any, error) {
 		if i == 0 {
 			s.quorum = v.quorum()
 		} else {
-			s.disks = disksOf(v.logDirs([]kmsg.DescribeLogDirsRequestTopic{}), v.reserve())
+			s.disks = v.disksOf(v.logDirs([]kmsg.DescribeLogDirsRequestTopic{}))
 		}
 	})
 	s.silent, v.silent = v.silent, nil

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -199,8 +200,16 @@ func (fullDisk) Usage(string) (total, free int64, err error) { return 1e12, 5e8,
 
 func TestAFullDiskIsNamed(t *testing.T) {
 	r := startOn(t, fullDisk{vfs.NewMem()}, 1, "dohle.disk.reserve.bytes=1000000000")
-	require.Contains(t, r.read("/"), "The disk of log directory /data of broker 1 is full: producers are refused there. Delete topics, ")
+	require.Contains(t, r.read("/"), "The disk of log directory /data of broker 1 is full: producers are refused there, and offsets and groups too once no byte or inode is left. Delete topics, ")
 	require.Contains(t, r.read("/disks"), "1 /data 0 0 B 500 MB 1.0 TB 99 % full")
+}
+
+func TestADiskWithoutInodesIsNamed(t *testing.T) {
+	disk := vfs.NewFault(vfs.NewMem())
+	r := startOn(t, disk, 1)
+	defer disk.Fail(vfs.Rule{Kinds: vfs.KindCreate, Nth: 1, Last: -1, Err: syscall.ENOSPC})()
+	require.Error(t, r.brokers[0].Store().WriteCheckpoints())
+	require.Contains(t, r.read("/"), "/data of broker 1 is full")
 }
 
 func TestBeforeTheNodeServesThePageSaysSo(t *testing.T) {

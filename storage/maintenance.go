@@ -109,13 +109,14 @@ func (s *Store) ExpireProducers() {
 	}
 }
 
-// RemoveDue removes the deleted files and directories whose delay is over, on the broker's clock.
+// RemoveDue removes the deleted files and directories whose delay is over, on the broker's clock. In a full log directory there is no
+// delay.
 func (s *Store) RemoveDue() {
-	now := s.nowMs()
+	now, full := s.nowMs(), s.fullDirs()
 	s.laterMu.Lock()
 	var due []removal
 	s.later = slices.DeleteFunc(s.later, func(r removal) bool {
-		if r.dueMs <= now {
+		if r.dueMs <= now || slices.Contains(full, r.dir) {
 			due = append(due, r)
 			return true
 		}
@@ -125,7 +126,7 @@ func (s *Store) RemoveDue() {
 	for _, r := range due {
 		var err error
 		switch {
-		case r.dir == nil:
+		case !r.whole:
 			err = s.o.FS.Remove(r.name)
 		case !r.dir.Online():
 		default:

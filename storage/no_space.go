@@ -29,9 +29,9 @@ func (d *Dir) refuse(err error) {
 	s, now := &d.space, d.store.clocks.Real.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.refused) >= refusalLasts {
+	if s.refused.IsZero() {
 		d.store.Logger.Error().Err(err).Str("dir", d.path).
-			Msg("no space is left on the disk: clients can read, but records and offsets are refused until there is space")
+			Msg("no space is left on the disk, in bytes, inodes or quota: clients can read, but records and offsets are refused until there is space")
 	}
 	s.refused = now
 	s.granted.Store(0)

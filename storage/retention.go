@@ -196,7 +196,7 @@ func (l *Log) removeFile(name string) error {
 	case err != nil:
 		return l.fail("delete files of", err)
 	case l.store != nil:
-		l.store.removeLater(name+segment.DeletedSuffix, l.cfg.Load().FileDeleteDelayMs)
+		l.store.removeLater(name+segment.DeletedSuffix, l.Dir(), l.cfg.Load().FileDeleteDelayMs)
 	default:
 		if err := l.fs().Remove(name + segment.DeletedSuffix); err != nil {
 			return l.fail("delete files of", err)

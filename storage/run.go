@@ -36,6 +36,7 @@ func (s *Store) runFlusher(ctx context.Context) {
 		case <-s.kick:
 		case <-timer.C():
 			timer.Reset(s.o.FlushInterval)
+			s.fullDirs() // logs a change also while nobody writes
 		}
 		_ = s.FlushDirty() // a failure is logged
 		if now := s.clocks.Real.Now(); now.Sub(marks) >= s.o.CheckpointInterval {

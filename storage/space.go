@@ -17,7 +17,8 @@ type space struct {
 
 	mu      sync.Mutex // held while looking
 	looked  time.Time
-	refused time.Time // when a write last found no space
+	free    int64     // bytes, at that time
+	refused time.Time // when a write last found no space; zero once that is over
 }
 
 const (
@@ -55,6 +56,11 @@ func (d *Dir) look(anyway bool) {
 	}
 	s.looked = now
 	size, free := d.Usage()
+	s.free = free
+	if !s.refused.IsZero() && now.Sub(s.refused) >= refusalLasts && (free > 0 || size <= 0) {
+		s.refused = time.Time{}
+		d.store.Logger.Info().Str("dir", d.path).Int64("free", free).Msgf("no write has lacked space on the disk for %v", refusalLasts)
+	}
 	reserve := min(d.store.o.Reserve(), size/50)
 	if reserve <= 0 { // nothing is reserved, or the size is unknown
 		s.full.Store(false)
@@ -66,7 +72,7 @@ func (d *Dir) look(anyway bool) {
 		enough += reserve / 8
 	}
 	switch {
-	case free <= enough && !full:
+	case free <= enough && !full && s.refused.IsZero():
 		d.store.Logger.Error().Str("dir", d.path).Int64("free", free).Int64("reserved", reserve).
 			Msg("the disk is nearly full: clients can read, but not write records, until there is space")
 	case free > enough && full:
@@ -78,12 +84,27 @@ func (d *Dir) look(anyway bool) {
 
 // Full reports whether clients cannot write into the directory, because its file system has no more space than is reserved, or has just
 // refused a write.
-func (d *Dir) Full() bool {
+func (d *Dir) Full() bool { return d.lacksSpace(true, false) }
+
+// LacksSpace reports whether the next append is likely to be refused. withReserve is for records that need not pass Admit.
+func (l *Log) LacksSpace(withReserve bool) bool { return l.Dir().lacksSpace(false, withReserve) }
+
+func (d *Dir) lacksSpace(lookAnyway, withReserve bool) bool {
 	if d.store == nil || d.store.o.Reserve == nil || !d.Online() {
 		return false
 	}
-	d.look(true)
+	d.look(lookAnyway)
 	d.space.mu.Lock()
 	defer d.space.mu.Unlock()
-	return d.space.full.Load() || d.space.looked.Sub(d.space.refused) < refusalLasts
+	return d.space.full.Load() && (!withReserve || d.space.free == 0) || !d.space.refused.IsZero()
+}
+
+// fullDirs looks at every directory and returns those that are full.
+func (s *Store) fullDirs() (full []*Dir) {
+	for _, d := range s.dirs {
+		if d.Full() {
+			full = append(full, d)
+		}
+	}
+	return full
 }

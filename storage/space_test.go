@@ -1,11 +1,14 @@
 package storage
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -84,4 +87,42 @@ func TestManyClientsTogetherStopBeforeTheReserve(t *testing.T) {
 	}
 	require.Greater(t, free.Load(), int64(reserve-clients*batch))
 	require.Less(t, free.Load(), int64(reserve+100*batch))
+}
+
+func TestAFullDirectoryRemovesDeletedFilesWithoutDelay(t *testing.T) {
+	b, l, free := openSmallDisk(t, 1<<40, 1<<39, 1<<30)
+	removedOnceFull := func(name string) {
+		free.Store(1 << 39)
+		b.store.RemoveDue()
+		_, err := b.fs.Stat(name)
+		require.NoError(t, err)
+		free.Store(1 << 20)
+		b.store.RemoveDue()
+		_, err = b.fs.Stat(name)
+		require.True(t, isNotExist(err), name)
+	}
+	_, err := l.AppendAsLeader(batchOf(1, 10, 1), 0, AppendOptions{})
+	require.NoError(t, err)
+	l.UpdateHighWatermark(1)
+	_, err = l.DeleteOldSegments()
+	require.NoError(t, err)
+	removedOnceFull(l.file("00000000000000000000.log.deleted"))
+	require.NoError(t, b.store.Delete(tp0))
+	removedOnceFull(l.home().Dir())
+}
+
+func TestALackOfSpaceIsLoggedOnceAndSoIsItsEnd(t *testing.T) {
+	b, l, free := openSmallDisk(t, 1<<40, 0, 1<<30)
+	var lines strings.Builder
+	b.store.Logger = zerolog.New(&lines)
+	for range 2 {
+		l.Dir().refuse(syscall.ENOSPC)
+		b.clock.now = b.clock.now.Add(refusalLasts)
+		require.True(t, l.LacksSpace(true))
+	}
+	require.Equal(t, 1, strings.Count(lines.String(), "\n"), lines.String())
+	free.Store(1 << 20)
+	require.True(t, l.Dir().Full())
+	require.False(t, l.LacksSpace(true), "the reserve has space")
+	require.Contains(t, lines.String(), "no write has lacked space")
 }

@@ -126,7 +126,8 @@ type Store struct {
 type removal struct {
 	name  string
 	dueMs int64
-	dir   *Dir // set for a partition directory: its checkpoints are written before the removal
+	dir   *Dir
+	whole bool // a partition directory: the checkpoints are written before the removal
 }
 
 func (s *Store) newLog(tp protocol.TopicPartition, cfg LogConfig, d *Dir) *Log {
@@ -345,17 +346,17 @@ func (s *Store) removeFrom(list map[protocol.TopicPartition]*Log, tp protocol.To
 	return nil
 }
 
-func (s *Store) removeLater(name string, delayMs int64) {
+func (s *Store) removeLater(name string, d *Dir, delayMs int64) {
 	s.laterMu.Lock()
 	defer s.laterMu.Unlock()
-	s.later = append(s.later, removal{name: name, dueMs: s.nowMs() + delayMs})
+	s.later = append(s.later, removal{name: name, dueMs: s.nowMs() + delayMs, dir: d})
 	notify(s.due)
 }
 
 func (s *Store) removeDirLater(name string, d *Dir, delayMs int64) {
 	s.laterMu.Lock()
 	defer s.laterMu.Unlock()
-	s.later = append(s.later, removal{name: name, dueMs: s.nowMs() + delayMs, dir: d})
+	s.later = append(s.later, removal{name: name, dueMs: s.nowMs() + delayMs, dir: d, whole: true})
 	notify(s.due)
 }
 
