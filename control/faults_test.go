@@ -199,6 +199,7 @@ func TestAFullOrFailedDiskRefusesOnlyItsOwnPartitions(t *testing.T) {
 				defer c.Close()
 				_ = c.ProduceSync(r.Context(), kgo.StringRecord("2")).FirstErr() // its fsync comes later
 				r.call("waitFaultHit", `{"fault":1}`)
+				synctest.Wait() // until the broker has seen the failure
 				require.Error(t, c.ProduceSync(r.Context(), kgo.StringRecord("3")).FirstErr())
 				r.write("others", "2")
 			}, dohletest.Config("log.dirs", "/a,/b"), dohletest.Config("metadata.log.dir", "/m"), dohletest.Topic("orders", 1), dohletest.Topic("others", 1))
