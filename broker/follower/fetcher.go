@@ -39,8 +39,9 @@ type fetcher struct {
 type part struct {
 	p *replica.Partition
 	backoff
-	waits  bool // for its back-off, its reset or the throttle; the leader is not asked meanwhile
-	inSync bool // it had all up to the leader's high watermark: it is not throttled
+	since  time.Time // when the fetcher got it
+	waits  bool      // for its back-off, its reset, disk space or the throttle; the leader is not asked meanwhile
+	inSync bool      // it had all up to the leader's high watermark: it is not throttled
 }
 
 // backoff is a pause that grows with each failure.
@@ -89,7 +90,7 @@ func (f *fetcher) takeChanges() {
 			}
 			continue
 		}
-		f.parts[k] = &part{p: p}
+		f.parts[k] = &part{p: p, since: f.m.o.Clock.Now()}
 		f.changed[k] = f.parts[k]
 	}
 }
@@ -107,12 +108,30 @@ func (f *fetcher) holdBack(now time.Time) {
 		from = f.changed
 	}
 	for k, x := range from {
-		if x.inSync || !x.p.FollowerThrottled() || x.waits && (x.until.IsZero() || x.until.After(now)) {
+		if x.inSync || !x.p.FollowerThrottled() || x.waitsAt(now) {
 			continue
 		}
 		x.waits, x.until = true, until
 		f.changed[k] = x
 	}
+}
+
+// stayOutFor is how long a replica without disk space does not fetch. If its leader gets a record meanwhile, it cannot catch up afterwards
+// either. It must fetch in the end, to learn which of its records it may delete.
+const stayOutFor = time.Minute
+
+// stayOut lets replicas without disk space wait, because a fetch at the leader's log end would bring them into the ISR.
+func (f *fetcher) stayOut(now time.Time) {
+	for _, x := range f.changed {
+		if !x.waitsAt(now) && now.Sub(x.since) < stayOutFor && x.p.WouldStallISR() {
+			x.failed(now, f.m.o.Backoff)
+			x.waits = true
+		}
+	}
+}
+
+func (x *part) waitsAt(now time.Time) bool {
+	return x.waits && (x.until.IsZero() || x.until.After(now))
 }
 
 // endPauses lets partitions take part again whose back-off is over, and returns when the next one ends.

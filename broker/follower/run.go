@@ -45,6 +45,7 @@ func (f *fetcher) loop(ctx context.Context) {
 		f.takeChanges()
 		now := f.m.o.Clock.Now()
 		f.holdBack(now)
+		f.stayOut(now)
 		next := f.endPauses(now)
 		if i, ok := f.free(now); ok {
 			if req := f.request(); req != nil {

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
@@ -24,6 +25,14 @@ func (p *Partition) Following() (leader int32, at Position, ok bool) {
 		return -1, Position{}, false
 	}
 	return st.Leader, p.positionAt(st), true
+}
+
+// WouldStallISR reports whether this follower is outside an ISR that can take records without it, and has no space for them itself. If it
+// joined, the next record with acks=all would wait until the leader removes it again.
+func (p *Partition) WouldStallISR() bool {
+	st := p.state.Load()
+	return st.Role == RoleFollower && p.log != nil && !slices.Contains(st.ISR, p.env.self) && len(st.ISR) >= p.settings.Load().minISR &&
+		p.log.LacksSpace(protocol.IsInternalTopic(p.tp.Topic))
 }
 
 func (p *Partition) positionAt(st *State) Position {
