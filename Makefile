@@ -12,7 +12,43 @@ COMPAT        := cd compat-tests && $(GO) run ./cmd/compat
 FUZZTIME      ?= 30s
 
 # Tests of compat that take long for what they find: LONG=1 runs them, or RUN with a name.
-SLOW := ^(TestShareRequestsAreRefusedAsByKafka|TestEcosystem|TestStreamsGroupMigrates|TestStreamsGroupContinuesOnTheOtherBroker|TestStreamsGroupSurvivesKills|TestStreamsGroupsRebalanceAsOnKafka|TestStreamsGroupToolPrintsTheSame|TestKafkaToolsPrintTheSameInOtherForms|TestLogDirOfKafkaIsReadTheSame|TestKafkaClusterToolsPrintTheSame|TestHostileBytesAffectOnlyTheirSender|TestGroupsAndTransactionsContinueOnTheOtherBroker|TestObserversCatchUpFromSnapshots|TestBadBatchesAreRefusedAsByKafka|TestKafkaGroupToolsPrintTheSame|TestKafkaShareToolsPrintTheSame|TestShareGroupsContinueOnTheOtherBroker|TestShareGroupsInAMixedCluster|TestFormatAsKafkaStorage|TestMetadataShellShowsTheSame|TestProducersAndConfigsContinueOnTheOtherBroker|TestOddCompactionAsKafka|TestMembersRejoinAFullGroup|TestRightsContinueOnTheOtherBroker|TestClientsFillTheDiskAndNothingIsLost|TestOthersFillTheDiskAndNothingIsLost|TestEveryPanelOfTheDashboardHasData|TestAWaitingRequestEndsAfterTheIdleTime|TestReplicasMoveBetweenLogDirectories|TestKafkaLogDirToolsPrintTheSame|TestUpgradesFromTheOldestReleaseAsKafka|TestDynamicKeysHaveTheirEffectAtOnce|TestDynamicKeysHaveTheirEffectOnClusters|TestShareGroupSpeed|TestRandomShareSessionsAsKafka|TestTheShareGroupsPageWorks)$$
+SLOW := \
+  TestAWaitingRequestEndsAfterTheIdleTime \
+  TestBadBatchesAreRefusedAsByKafka \
+  TestClientsFillTheDiskAndNothingIsLost \
+  TestDynamicKeysHaveTheirEffectAtOnce \
+  TestDynamicKeysHaveTheirEffectOnClusters \
+  TestEcosystem \
+  TestEveryPanelOfTheDashboardHasData \
+  TestFormatAsKafkaStorage \
+  TestGroupsAndTransactionsContinueOnTheOtherBroker \
+  TestHostileBytesAffectOnlyTheirSender \
+  TestKafkaClusterToolsPrintTheSame \
+  TestKafkaGroupToolsPrintTheSame \
+  TestKafkaLogDirToolsPrintTheSame \
+  TestKafkaShareToolsPrintTheSame \
+  TestKafkaToolsPrintTheSameInOtherForms \
+  TestLogDirOfKafkaIsReadTheSame \
+  TestMembersRejoinAFullGroup \
+  TestMetadataShellShowsTheSame \
+  TestObserversCatchUpFromSnapshots \
+  TestOddCompactionAsKafka \
+  TestOthersFillTheDiskAndNothingIsLost \
+  TestProducersAndConfigsContinueOnTheOtherBroker \
+  TestRandomShareSessionsAsKafka \
+  TestReplicasMoveBetweenLogDirectories \
+  TestRightsContinueOnTheOtherBroker \
+  TestShareGroupSpeed \
+  TestShareGroupsContinueOnTheOtherBroker \
+  TestShareGroupsInAMixedCluster \
+  TestShareRequestsAreRefusedAsByKafka \
+  TestStreamsGroupContinuesOnTheOtherBroker \
+  TestStreamsGroupMigrates \
+  TestStreamsGroupSurvivesKills \
+  TestStreamsGroupToolPrintsTheSame \
+  TestStreamsGroupsRebalanceAsOnKafka \
+  TestTheShareGroupsPageWorks \
+  TestUpgradesFromTheOldestReleaseAsKafka
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,7 +78,7 @@ systems: ## go vet for Windows, macOS and FreeBSD, and the tests of everything o
 compat: build compat-tests/kafka/classpath.txt ## the same requests to Apache Kafka and Dohle; stock clients and Kafka's tools (RUN=Test…, LONG=1, SEED=n)
 	$(if $(RUN),,$(KAFKA) $(GO) test -count 1 -run 'Kafka|Generated|Current' ./controller/quorum ./internal/gen/messages ./security/acl)
 	$(if $(RUN),,$(COMPAT) run -a kafka -b dohle -generate $(if $(LONG),20000,5000) -seed $(or $(SEED),1) -report report)
-	cd compat-tests && COMPAT_PAIR=$(if $(LONG),10000) $(GO) test -count 1 -timeout $(if $(LONG),90m,60m) $(if $(RUN),-run $(RUN)) $(if $(LONG)$(RUN),,-skip '$(SLOW)') -v $(if $(LONG)$(RUN),./...,. ./clients ./stress) 2>&1 | grep --line-buffered -v "^=== "; exit $${PIPESTATUS[0]}
+	cd compat-tests && COMPAT_PAIR=$(if $(LONG),10000) $(GO) test -count 1 -timeout $(if $(LONG),90m,60m) $(if $(RUN),-run $(RUN)) $(if $(LONG)$(RUN),,-skip '^($(subst $() ,|,$(strip $(SLOW))))$$') -v $(if $(LONG)$(RUN),./...,. ./clients ./stress) 2>&1 | grep --line-buffered -v "^=== "; exit $${PIPESTATUS[0]}
 
 kafka: ## download Apache Kafka and create compat-tests/kafka/bin with its shell tools
 	$(COMPAT) kafka install

@@ -43,7 +43,7 @@ func (b *Broker) bind(budget *server.Budget) error {
 			o.ConnectionClosed = func(c *server.ConnState, _ string, _ bool) { b.controller.ConnectionClosed(c.ID) }
 			o.Limits = func() server.Limits { return server.Limits{MaxConnections: mostConnections(vfs.OpenFileLimit()) / 4} }
 		} else {
-			o.Limits, o.Quotas, o.Wait = b.limits, b.clients, b.suspension.wait
+			o.Limits, o.Quotas, o.Wait, o.TurnAway = b.limits, b.clients, b.suspension.wait, b.Replaced
 			o.ConnectionClosed = func(c *server.ConnState, _ string, _ bool) {
 				b.telemetry.Disconnected(c.ID)
 				if c.Shares {

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -58,6 +59,7 @@ type Broker struct {
 	gossip         *discovery.Gossip // nil without seeds
 	authorizer     *acl.Authorizer   // nil: everybody may do everything
 	shares         *share.Manager
+	replaced       atomic.Bool // see Replaced
 	toBrokers      *peer.Client
 	amongBrokers   *peer.Credentials // for the listener that brokers use among themselves
 	reconfigured   chan struct{}     // one slot: the broker's configuration has changed since the certificates were looked at

@@ -113,6 +113,7 @@ func (b *Broker) bringUp(ctx context.Context) error {
 	b.start(clientSide, "share partitions", b.shares.Run)
 	b.start(clientSide, "client listeners", b.clientServer.Run)
 	b.start(clientSide, "topics on demand", b.dispatcher.Run)
+	b.start(clientSide, "replacement", b.watchReplacement)
 	b.start(clientSide, "log directories", b.watchDirs)
 	b.start(clientSide, "directory assignments", b.assignDirs)
 	for range b.moveThreads() {

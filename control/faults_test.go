@@ -207,6 +207,38 @@ func TestAFullOrFailedDiskRefusesOnlyItsOwnPartitions(t *testing.T) {
 	}
 }
 
+func TestABrokerWithoutSpaceForMetadataSendsClientsToThoseThatTookOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dohletest.StartCluster(t, 3, dohletest.Net(dohletest.NewNetwork()), dohletest.ControlEndpoint(), dohletest.Topic("orders", 3))
+		r := &rig{T: t, brokers: c, http: http.Client{Transport: &http.Transport{DialContext: c.Dial, DisableKeepAlives: true}}}
+		r.call("waitTopicReady", `{"topic":"orders","partitions":3}`)
+		full := c.Controller()
+		serves := func() bool {
+			_, err := c.Broker(full).Request(t.Context(), kmsg.NewPtrMetadataRequest())
+			return err == nil
+		}
+		consumer := r.client(kgo.ConsumeTopics("orders"))
+		defer consumer.Close()
+		time.Sleep(time.Second)
+		r.call("failDisk", fmt.Sprintf(`{"error":"full","broker":%d}`, full))
+		time.Sleep(1500 * time.Millisecond)
+		require.True(t, serves(), "nobody has taken over yet")
+		time.Sleep(30 * time.Second)
+		require.False(t, serves())
+
+		producer := r.client(kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		defer producer.Close()
+		for p := range int32(3) {
+			require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Partition: p, Value: []byte("x")}).FirstErr())
+		}
+		require.Len(t, r.read(consumer, 3), 3)
+		r.call("removeFaults", "")
+		time.Sleep(15 * time.Second)
+		c.WaitInSync("orders")
+		require.True(t, serves())
+	})
+}
+
 func TestASlowDiskDelaysWrites(t *testing.T) {
 	b := dohletest.Start(t, dohletest.ControlEndpoint(), dohletest.Topic("orders", 1), dohletest.Topic("others", 1))
 	r := newRig(t, b)

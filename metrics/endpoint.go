@@ -145,7 +145,7 @@ func (e *Endpoint) obstacle() error {
 	if self := b.Image().Brokers.Get(b.Ready().NodeID); b.Replicas() != nil && (self == nil || self.Fenced) {
 		return errors.New("the controller has fenced this broker: it does not get its heartbeats")
 	}
-	return nil
+	return b.Replaced()
 }
 
 func answer(w http.ResponseWriter, err error) {

@@ -148,6 +148,11 @@ func (k *conn) handle(frame []byte) error {
 		}
 	}
 	k.ctx.Header, k.ctx.Now = header, k.server.o.Clock.Now()
+	if turnAway := k.server.o.TurnAway; turnAway != nil {
+		if err := turnAway(); err != nil {
+			return err
+		}
+	}
 	if wait := k.server.o.Wait; wait != nil {
 		k.await(wait(k.ctx.Now))
 	}

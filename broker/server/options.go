@@ -60,6 +60,9 @@ type Options struct {
 	// at once if it is nil.
 	Wait func(now time.Time) <-chan struct{}
 
+	// TurnAway, when set, is called before each request. An error closes the connection.
+	TurnAway func() error
+
 	// ConnectionClosed, when set, is called once for each closed connection, on its goroutine, after the last handler has
 	// returned. The controller fences a broker whose connection was lost.
 	ConnectionClosed func(conn *ConnState, listener string, controller bool)

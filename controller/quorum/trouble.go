@@ -32,10 +32,13 @@ func (n *Node) Trouble() error {
 func Consequence(trouble error) string {
 	if errors.Is(trouble, errDiskFull) {
 		return "This node learns of no change in the cluster, and makes none. If other brokers take over its partitions and groups, " +
-			"its clients are not told and stand still: make space, or stop this node."
+			"it turns its clients away until there is space."
 	}
 	return WithoutController
 }
+
+// WaitsForSpace reports whether a write to the metadata log waits for space on its disk.
+func (n *Node) WaitsForSpace() bool { return n.diskFull.Load() }
 
 // inContact reports whether this node leads a majority, or gets answers from a leader.
 func (c *Core) inContact() bool {
