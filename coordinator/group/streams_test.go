@@ -226,6 +226,12 @@ func TestWhatAMemberSendsIsBounded(t *testing.T) {
 		}
 		require.Contains(t, text(a.beat().ErrorMessage), "at most")
 	}
+	long := strings.Repeat("x", 256)
+	a.next.Topology.Subtopologies[0].SubtopologyID = long
+	require.Contains(t, text(a.beat().ErrorMessage), "255 bytes")
+	a.next.UserEndpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: long}
+	require.Contains(t, text(a.beat().ErrorMessage), "255 bytes")
+	require.Contains(t, text(r.streamsThread("b", long).beat().ErrorMessage), "255 bytes")
 	huge := strings.Repeat("x", 4<<20)
 	large := r.streamsThread("b", "b").next
 	large.Topology.Subtopologies[0].SubtopologyID = huge
@@ -238,4 +244,32 @@ func TestWhatAMemberSendsIsBounded(t *testing.T) {
 	update := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "g", MemberID: "a"}
 	update.TopologyDescription.Subtopologies = []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: huge}}
 	require.ErrorIs(t, streams.KeepDescription(r.state.Partition, update), kerr.StreamsTopologyDescriptionUpdateFailed)
+}
+
+func TestTheTaskOffsetsOfAGroupAreBounded(t *testing.T) {
+	r := newRig(t, nil)
+	r.topics(map[string]int32{"a": 1, "log": 1})
+	r.streamsThread("~", "p").beat()
+	offsets := make([]kmsg.TaskOffset, 1100) // only the last one is of a task that exists
+	for i := range offsets {
+		offsets[i] = kmsg.TaskOffset{SubtopologyID: "0", Partition: int32(len(offsets) - 1 - i)}
+	}
+	join := func(i int) *streamsThread {
+		s := r.streamsThread(fmt.Sprintf("%03d", i), "p")
+		s.next.TaskOffsets, s.next.TaskEndOffsets = offsets, offsets
+		require.Zero(t, s.beat().ErrorCode)
+		return s
+	}
+	for i := range 102 {
+		join(i)
+	}
+	join(1).leave() // makes room for another member
+	join(102)
+	members, kept := streams.Describe(r.state.Partition, "g", false).Members, 0
+	for _, m := range members {
+		kept += len(m.TaskOffsets) + len(m.TaskEndOffsets)
+	}
+	require.Equal(t, 200_000, kept)
+	require.Len(t, members[0].TaskOffsets, 1001)
+	require.Zero(t, members[0].TaskOffsets[0].Partition)
 }

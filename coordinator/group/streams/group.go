@@ -26,6 +26,7 @@ type Group struct {
 	shutdownBy    string               // the member that has asked all to shut down
 	endpointEpoch int32                // increases when an endpoint or its partitions change
 	progress      map[string]progress  // by member id
+	taskOffsets   int                  // how many progress has in all
 	description   description
 }
 
@@ -51,9 +52,6 @@ func (d details) sameForAssignor(o details) bool {
 func (d details) sameEndpoint(o details) bool {
 	return d.endpoint == o.endpoint || d.endpoint != nil && o.endpoint != nil && *d.endpoint == *o.endpoint
 }
-
-// progress is how far a member has restored the changelogs of tasks, and where they end; both are sums over a task's changelogs.
-type progress struct{ offsets, ends map[task.ID]int64 }
 
 var spec = membership.Spec[details]{
 	Kind: membership.KindStreams, Units: "tasks", Details: details{topologyEpoch: -1}, MaxSize: config.GroupStreamsMaxSize,
@@ -93,7 +91,7 @@ func (g *Group) Changed(old, m *member) {
 	g.hold(old, -1)
 	g.hold(m, +1)
 	if m == nil {
-		delete(g.progress, old.ID)
+		g.setProgress(old.ID, progress{})
 	}
 	if g.Empty() {
 		g.shutdownBy = ""

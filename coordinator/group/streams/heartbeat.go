@@ -125,6 +125,9 @@ func (b *beat) updateMember() (err error) {
 	if b.old, err = b.g.Sender(b.Decision, req.MemberID, req.InstanceID, req.MemberEpoch, b.owned); err != nil {
 		return err
 	}
+	if req.ProcessID != nil && len(*req.ProcessID) > topology.MaxName || req.UserEndpoint != nil && len(req.UserEndpoint.Host) > topology.MaxName {
+		return invalid("ProcessId and the host of UserEndpoint can have %d bytes at most.", topology.MaxName)
+	}
 	b.m = b.old.Updated(b.by, req.InstanceID, req.RackID, req.RebalanceTimeoutMillis, nil)
 	is := &b.m.Details
 	if req.MemberEpoch == 0 {
@@ -191,19 +194,6 @@ func (b *beat) configure() (err error) {
 		return nil
 	}
 	return checkTasksExist(b.owned, b.configured.Subtopologies)
-}
-
-// readProgress notes the member's task offsets, which tell the assignor who has state.
-func (b *beat) readProgress() (err error) {
-	before := b.g.progress[b.m.ID]
-	if b.progress.offsets, err = taskOffsets(b.req.TaskOffsets, before.offsets); err != nil {
-		return err
-	}
-	if b.req.TaskOffsets != nil || b.req.TaskEndOffsets != nil {
-		b.keep(func() { b.g.progress[b.m.ID] = b.progress })
-	}
-	b.progress.ends, err = taskOffsets(b.req.TaskEndOffsets, before.ends)
-	return err
 }
 
 // groupEpoch returns the group epoch, which it raises if the member, the topics or the configs have changed.

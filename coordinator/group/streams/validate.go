@@ -129,20 +129,3 @@ func checkTasksOnce(owned membership.Owned[task.Key]) error {
 	}
 	return nil
 }
-
-// taskOffsets returns the offsets of a request by task, or those from before if it has none.
-func taskOffsets(list []kmsg.TaskOffset, before map[task.ID]int64) (map[task.ID]int64, error) {
-	if list == nil {
-		return before, nil
-	}
-	if protocol.MemoryOf(&list) > maxKept {
-		return nil, invalid("Task offsets must not take more than %d bytes.", maxKept)
-	}
-	offsets := make(map[task.ID]int64, len(list))
-	for i, o := range list {
-		if offsets[task.ID{Subtopology: o.SubtopologyID, Partition: o.Partition}] = o.Offset; len(offsets) == i {
-			return nil, invalid("Task offsets contain a duplicate entry for subtopology %s and partition %d.", o.SubtopologyID, o.Partition)
-		}
-	}
-	return offsets, nil
-}

@@ -123,20 +123,39 @@ func (c *configuration) sizeRepartitions() error {
 			c.fixed[topic.Name] = c.decided[topic.Name] != 0
 		}
 	}
-	decided := func(topic string) int32 { return c.decided[topic] }
-	passOn := func(s subtopology) (done bool) {
-		known := append(counts(s.SourceTopics, c.existing), counts(names(s.RepartitionSourceTopics), decided)...)
-		for _, topic := range s.RepartitionSinkTopics {
-			if c.decided[topic] == 0 {
-				if len(known) == 0 {
+	// There may be as many rounds as subtopologies, so a round must not go through the topics of one that still waits.
+	type writer struct {
+		most  int32    // partitions of its largest input; 0 while none is known
+		sinks []string // that it has yet to look at
+	}
+	var waiting []*writer
+	readers := map[string][]*writer{}
+	for _, s := range c.subtopologies {
+		w := &writer{sinks: s.RepartitionSinkTopics}
+		waiting = append(waiting, w)
+		for _, topic := range s.SourceTopics {
+			w.most = larger(w.most, c.existing(topic))
+		}
+		for _, topic := range s.RepartitionSourceTopics {
+			w.most = larger(w.most, c.decided[topic.Name])
+			readers[topic.Name] = append(readers[topic.Name], w)
+		}
+	}
+	passOn := func(w *writer) (done bool) {
+		for ; len(w.sinks) > 0; w.sinks = w.sinks[1:] {
+			if topic := w.sinks[0]; c.decided[topic] == 0 {
+				if w.most == 0 {
 					return false
 				}
-				c.decided[topic] = slices.Max(known)
+				c.decided[topic] = w.most
+				for _, r := range readers[topic] {
+					r.most = larger(r.most, w.most)
+				}
 			}
 		}
 		return true
 	}
-	for waiting := slices.Clone(c.subtopologies); len(waiting) > 0; {
+	for len(waiting) > 0 {
 		before := len(waiting)
 		if waiting = slices.DeleteFunc(waiting, passOn); len(waiting) == before {
 			return invalid("Failed to compute number of partitions for all repartition topics. There may be loops in the topology that cannot be resolved.")
@@ -149,6 +168,9 @@ func (c *configuration) sizeRepartitions() error {
 	}
 	return nil
 }
+
+// larger returns the larger of two numbers of partitions. 0 is an unknown number, which even a negative one replaces.
+func larger(a, b int32) int32 { return cmp.Or(max(a, b), a, b) }
 
 // copartition gives the repartition topics of each copartition group the partitions of its source topics. If it has none,
 // they get those of the fixed repartition topics (as in Apache Kafka, of the whole topology), or else of the largest.

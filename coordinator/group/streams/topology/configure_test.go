@@ -66,3 +66,18 @@ func TestSenselessTopologiesHaveAnOutcome(t *testing.T) {
 	}
 	require.Greater(t, ready, 100)
 }
+
+func TestALongChainOfSubtopologiesCostsNoMoreForEach(t *testing.T) {
+	allocationsForEach := func(n int) float64 {
+		list := []sent{{SubtopologyID: "first", SourceTopics: []string{"in"}, RepartitionSinkTopics: []string{fmt.Sprint(n)}}}
+		for i := range n {
+			list = append(list, sent{SubtopologyID: fmt.Sprint(i), RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: fmt.Sprint(i + 1)}}, RepartitionSinkTopics: []string{fmt.Sprint(i)}})
+		}
+		return testing.AllocsPerRun(1, func() {
+			c, err := configure(map[string]int32{"in": 3}, list...)
+			require.NoError(t, err)
+			require.EqualValues(t, 3, c.Subtopologies["0"].Tasks)
+		}) / float64(n)
+	}
+	require.Less(t, allocationsForEach(500), 2*allocationsForEach(20))
+}

@@ -26,6 +26,10 @@ const (
 	maxPartitions    = 250_000 // that the subtopologies read together
 )
 
+// MaxName is the most bytes in the id of a subtopology or a process, or in a host name. They are compared for each task, or sent
+// to each member. Kafka Streams uses numbers, UUIDs and DNS names.
+const MaxName = 255
+
 // Topology is the topology of a group. It is immutable.
 type Topology struct {
 	Epoch int32
@@ -63,6 +67,9 @@ func FromRequest(from *kmsg.StreamsGroupHeartbeatRequestTopology) (*Topology, er
 	v := &record.StreamsGroupTopologyValue{Epoch: from.Epoch}
 	ids, topics := map[string]bool{}, 0
 	for _, s := range from.Subtopologies {
+		if len(s.SubtopologyID) > MaxName {
+			return nil, invalid("The id of a subtopology can have %d bytes at most.", MaxName)
+		}
 		ids[s.SubtopologyID] = true
 		topics += len(s.SourceTopics) + len(s.RepartitionSourceTopics) + len(s.RepartitionSinkTopics) + len(s.StateChangelogTopics)
 		if len(v.Subtopologies) == maxSubtopologies || topics > maxTopics {

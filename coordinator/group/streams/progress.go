@@ -1,0 +1,67 @@
+package streams
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/dohle-io/dohle/coordinator/group/streams/task"
+	"github.com/dohle-io/dohle/coordinator/group/streams/topology"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// Limits of the task offsets that are kept. Further ones are ignored: an assignment is correct without them, only less sticky.
+const (
+	maxTaskOffsets  = 200_000 // of a group, with the end offsets
+	maxUnknownTasks = 1_000   // in one list: tasks that the group does not have, or not yet
+)
+
+// progress is how far a member has restored the changelogs of tasks, and where they end; both are sums over a task's changelogs.
+type progress struct{ offsets, ends map[task.ID]int64 }
+
+func (p progress) size() int { return len(p.offsets) + len(p.ends) }
+
+func (g *Group) setProgress(member string, p progress) {
+	g.taskOffsets += p.size() - g.progress[member].size()
+	if g.progress[member] = p; p.size() == 0 {
+		delete(g.progress, member)
+	}
+}
+
+// readProgress notes the member's task offsets, which tell the assignor who has state.
+func (b *beat) readProgress() (err error) {
+	before, room := b.g.progress[b.m.ID], maxTaskOffsets-b.g.taskOffsets
+	if b.progress.offsets, err = b.taskOffsets(b.req.TaskOffsets, before.offsets, room); err != nil {
+		return err
+	}
+	if b.req.TaskOffsets != nil || b.req.TaskEndOffsets != nil {
+		b.keep(func() { b.g.setProgress(b.m.ID, b.progress) })
+	}
+	room -= len(b.progress.offsets) - len(before.offsets)
+	b.progress.ends, err = b.taskOffsets(b.req.TaskEndOffsets, before.ends, room)
+	return err
+}
+
+// taskOffsets returns the offsets of a request by task, or those from before if it has none. There are at most room more than before.
+func (b *beat) taskOffsets(list []kmsg.TaskOffset, before map[task.ID]int64, room int) (map[task.ID]int64, error) {
+	if list == nil {
+		return before, nil
+	}
+	if protocol.MemoryOf(&list) > maxKept {
+		return nil, invalid("Task offsets must not take more than %d bytes.", maxKept)
+	}
+	offsets, seen, unknown := map[task.ID]int64{}, make(map[task.ID]bool, len(list)), 0
+	for i, o := range list {
+		id := task.ID{Subtopology: o.SubtopologyID, Partition: o.Partition}
+		if seen[id] = true; len(seen) == i {
+			return nil, invalid("Task offsets contain a duplicate entry for subtopology %s and partition %d.", id.Subtopology, id.Partition)
+		}
+		if id.Partition < 0 || id.Partition >= b.configured.Subtopologies[id.Subtopology].Tasks {
+			if unknown++; unknown > maxUnknownTasks || len(id.Subtopology) > topology.MaxName {
+				continue
+			}
+		}
+		if len(offsets) < len(before)+room {
+			offsets[id] = o.Offset
+		}
+	}
+	return offsets, nil
+}
