@@ -7,11 +7,14 @@ import (
 
 // PartitionFor returns the partition of an internal topic that holds a key, as Kafka computes it: the absolute value of
 // JavaHash modulo the number of partitions, where the smallest int32 counts as 0.
-func PartitionFor(key string, partitions int32) int32 {
+func PartitionFor(key string, partitions int32) int32 { return PartitionAfter(0, key, partitions) }
+
+// PartitionAfter is PartitionFor for a key that is given as the JavaHash of its beginning, and the rest.
+func PartitionAfter(beginning int32, rest string, partitions int32) int32 {
 	if partitions <= 0 {
 		return 0
 	}
-	hash := JavaHash(key)
+	hash := continueHash(beginning, rest)
 	if hash < 0 {
 		hash = max(-hash, 0) // the smallest int32 has no positive counterpart
 	}
@@ -19,8 +22,9 @@ func PartitionFor(key string, partitions int32) int32 {
 }
 
 // JavaHash returns what Java's String.hashCode returns.
-func JavaHash(s string) int32 {
-	var hash int32
+func JavaHash(s string) int32 { return continueHash(0, s) }
+
+func continueHash(hash int32, s string) int32 {
 	for _, r := range s {
 		if r < 0x10000 {
 			hash = 31*hash + r

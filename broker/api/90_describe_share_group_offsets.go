@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,9 +33,10 @@ func (h *Handlers) describeShareGroupOffsets(c *server.Ctx, req *kmsg.DescribeSh
 			continue
 		}
 		var err error
-		if fits {
+		named := namedPartitionBytes(g)
+		if fits = fits && c.Grow(named); fits {
 			out.Topics, err = h.shareOffsets(ctx, c, g)
-			fits = c.Grow(protocol.MemoryOf(out))
+			fits = c.Grow(max(protocol.MemoryOf(out)-named, 0))
 		}
 		if !fits {
 			out.Topics, err = nil, kerr.InvalidRequest
@@ -42,6 +44,14 @@ func (h *Handlers) describeShareGroupOffsets(c *server.Ctx, req *kmsg.DescribeSh
 		out.ErrorCode, out.ErrorMessage = protocol.CodeOf(err), protocol.MessageOf(err)
 	}
 	return resp
+}
+
+// namedPartitionBytes returns the memory that the answer needs for the partitions that a request names.
+func namedPartitionBytes(g kmsg.DescribeShareGroupOffsetsRequestGroup) (n int) {
+	for _, t := range g.Topics {
+		n += len(t.Partitions)
+	}
+	return n * int(reflect.TypeFor[kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition]().Size())
 }
 
 // shareOffsets returns the topics of one group. Those that the client may not describe are refused if it has named them, and

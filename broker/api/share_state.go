@@ -18,13 +18,31 @@ type stateTopic struct {
 	partitions []sharestate.Partition
 }
 
+// A request to the share coordinator may cost maxStateBytes of memory and log. Each partition that it names counts as
+// statePartitionBytes and the group id, which is in the key of its record.
+const maxStateBytes, statePartitionBytes = 128 << 20, 256
+
+// checkShareState refuses a request that is not from a broker, or costs too much.
+func checkShareState(c *server.Ctx, group string, topics []stateTopic) error {
+	if !c.MayOnCluster(kmsg.ACLOperationClusterAction) {
+		return kerr.ClusterAuthorizationFailed
+	}
+	room := maxStateBytes / (statePartitionBytes + len(group))
+	for _, t := range topics {
+		if room -= len(t.partitions); room < 0 {
+			return protocol.Errorf(kerr.InvalidRequest, "Too many partitions.")
+		}
+	}
+	return nil
+}
+
 // askShareState carries out a request to the share coordinator, and returns the topics of the response. As in Kafka, there
 // are none if the request has no group or an empty topic, and a partition that is named twice is answered once.
 func (h *Handlers) askShareState(c *server.Ctx, op *sharestate.Operation, group string, topics []stateTopic) []stateTopic {
-	if !c.MayOnCluster(kmsg.ACLOperationClusterAction) {
+	if err := checkShareState(c, group, topics); err != nil {
 		for _, t := range topics {
 			for i := range t.partitions {
-				t.partitions[i].Err = kerr.ClusterAuthorizationFailed
+				t.partitions[i].Err = err
 			}
 		}
 		return topics

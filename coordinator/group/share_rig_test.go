@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +36,7 @@ func hardShare(g *share.Group) string {
 type shareStates struct {
 	sharestate.Persister
 	before, after func(name string, p sharestate.Partition) error // may delay or fail a change, before or after it is stored
+	summarized    atomic.Int32
 
 	mu     sync.Mutex
 	stored map[string]sharestate.Partition
@@ -70,6 +72,7 @@ func (s *shareStates) Delete(_ context.Context, group string, list []sharestate.
 func (s *shareStates) Summarize(_ context.Context, group string, list []sharestate.Partition) {
 	for i, p := range list {
 		list[i] = s.all()[shareName(group, p.Topic, p.Index)]
+		s.summarized.Add(1)
 	}
 }
 

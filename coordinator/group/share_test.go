@@ -261,3 +261,13 @@ func (s shareStorm) insist(request func() error) {
 	}
 	s.t.Error("a request never succeeds")
 }
+
+func TestOnlyPartitionsThatExistAreSummarized(t *testing.T) {
+	withShares(t, nil, func(t *testing.T, s shareStorm, _ func()) {
+		require.Zero(t, s.alter("g", -1).ErrorCode)
+		topics, err := s.c.Shares().DescribeOffsets(t.Context(), "g", []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "t", Partitions: []int32{9, 1, 2, 1}}})
+		require.NoError(t, err)
+		require.EqualValues(t, 1, s.states.summarized.Load())
+		require.Equal(t, kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: 9, StartOffset: -1, Lag: -1}, topics[0].Partitions[2])
+	})
+}

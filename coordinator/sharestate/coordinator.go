@@ -103,9 +103,10 @@ type Operation struct {
 // appended before it waits for the first. The Batches that Read fills in must not be changed.
 func (c *Coordinator) Do(ctx context.Context, op *Operation, group string, partitions []Partition) {
 	pending := make([]coordinator.Pending[*state], 0, 4)
+	hash := coordinator.JavaHash(group)
 	for i := range partitions {
 		p := &partitions[i]
-		pending = append(pending, c.shards.Begin(c.PartitionFor(p.key(group)), refuse, func(s *state, t coordinator.Turn) coordinator.Result {
+		pending = append(pending, c.shards.Begin(c.partitionOf(hash, p), refuse, func(s *state, t coordinator.Turn) coordinator.Result {
 			r := t.Answer(committed{})
 			if p.Index < 0 {
 				p.Err = negative("partition id")

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -222,4 +225,16 @@ func BenchmarkWrite(b *testing.B) {
 		r.log.batches = r.log.batches[:0]
 	}
 	require.NoError(b, p[0].Err)
+}
+
+func TestALongGroupIDIsNotCopiedForEachPartition(t *testing.T) {
+	inRig(t, alone, func(t *testing.T, r *rig) {
+		group, partitions := strings.Repeat("g", 32_000), slices.Repeat(allOrders(), 250)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		r.Summarize(t.Context(), group, partitions)
+		runtime.ReadMemStats(&after)
+		require.NoError(t, partitions[0].Err)
+		require.Less(t, int(after.TotalAlloc-before.TotalAlloc), len(partitions)*len(group)/4)
+	})
 }

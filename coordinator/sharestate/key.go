@@ -34,10 +34,15 @@ func (p *Partition) key(group string) Key { return Key{group, p.Topic, p.Index} 
 
 // PartitionFor returns the partition of __share_group_state that stores a key.
 func (c *Coordinator) PartitionFor(k Key) int32 {
-	text := append(append(make([]byte, 0, 128), k.GroupId...), ':')
-	text = append(base64.RawURLEncoding.AppendEncode(text, k.TopicId[:]), ':')
-	text = strconv.AppendInt(text, int64(k.Partition), 10)
-	return coordinator.PartitionFor(string(text), c.partitions.Load())
+	return c.partitionOf(coordinator.JavaHash(k.GroupId), &Partition{Topic: k.TopicId, Index: k.Partition})
+}
+
+// partitionOf is PartitionFor with the JavaHash of the group id, so that a long id is read once for all partitions of a request.
+func (c *Coordinator) partitionOf(groupHash int32, p *Partition) int32 {
+	text := append(make([]byte, 0, 64), ':')
+	text = append(base64.RawURLEncoding.AppendEncode(text, p.Topic[:]), ':')
+	text = strconv.AppendInt(text, int64(p.Index), 10)
+	return coordinator.PartitionAfter(groupHash, string(text), c.partitions.Load())
 }
 
 // exists reports whether an image has the partition of a key.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -63,8 +64,9 @@ func (r *Router) do(ctx context.Context, op *Operation, group string, partitions
 	if len(partitions) == 0 {
 		return
 	}
-	broker := r.coordinatorOf(partitions[0].key(group))
-	if slices.ContainsFunc(partitions[1:], func(p Partition) bool { return r.coordinatorOf(p.key(group)) != broker }) {
+	hash := coordinator.JavaHash(group)
+	broker := r.coordinatorOf(hash, &partitions[0])
+	if slices.ContainsFunc(partitions[1:], func(p Partition) bool { return r.coordinatorOf(hash, &p) != broker }) {
 		r.scatter(ctx, op, group, partitions, func(*Partition) bool { return true })
 	} else {
 		r.send(ctx, broker, op, group, partitions)
@@ -92,14 +94,14 @@ func (r *Router) retriable(p *Partition) bool {
 	return false
 }
 
-// coordinatorOf returns the broker that has the state of a key, or noBroker.
-func (r *Router) coordinatorOf(k Key) int32 {
+// coordinatorOf returns the broker that has the state of a group in a partition, or noBroker.
+func (r *Router) coordinatorOf(groupHash int32, of *Partition) int32 {
 	t := r.Local.image.Load().Topics.ByName(protocol.ShareGroupStateTopic)
 	if t == nil {
 		r.CreateTopic()
 		return noBroker
 	}
-	if p := t.Partition(r.Local.PartitionFor(k)); p != nil {
+	if p := t.Partition(r.Local.partitionOf(groupHash, of)); p != nil {
 		return p.Leader
 	}
 	return noBroker
@@ -117,7 +119,7 @@ func (r *Router) send(ctx context.Context, broker int32, op *Operation, group st
 	places := make(map[Key]int, len(partitions))
 	for i := range partitions {
 		partitions[i].Err = kerr.CoordinatorNotAvailable
-		places[partitions[i].key(group)] = i
+		places[partitions[i].key("")] = i
 	}
 	if broker == noBroker {
 		return
@@ -130,7 +132,7 @@ func (r *Router) send(ctx context.Context, broker int32, op *Operation, group st
 		return
 	}
 	op.response(resp, func(topic protocol.UUID, index int32, code int16, message *string) *Partition {
-		i, asked := places[Key{group, topic, index}]
+		i, asked := places[Key{"", topic, index}]
 		if !asked {
 			return new(Partition)
 		}

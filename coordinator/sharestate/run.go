@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/coordinator"
 	"github.com/dohle-io/dohle/internal/clock"
 )
 
@@ -31,10 +32,10 @@ func (c *Coordinator) every(ctx context.Context, interval time.Duration, do func
 
 // scatter asks the coordinators of some partitions, all at the same time.
 func (r *Router) scatter(ctx context.Context, op *Operation, group string, partitions []Partition, wanted func(*Partition) bool) {
-	byBroker := map[int32][]int{}
+	byBroker, hash := map[int32][]int{}, coordinator.JavaHash(group)
 	for i := range partitions {
 		if p := &partitions[i]; wanted(p) {
-			broker := r.coordinatorOf(p.key(group))
+			broker := r.coordinatorOf(hash, p)
 			byBroker[broker] = append(byBroker[broker], i)
 		}
 	}

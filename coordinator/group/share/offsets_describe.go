@@ -21,7 +21,7 @@ type (
 
 // DescribeOffsets returns the start offsets and lags of a group for DescribeShareGroupOffsets. Any broker can answer for named
 // topics; for all topics (nil), only the group's coordinator.
-func (s *Service) DescribeOffsets(ctx context.Context, id string, topics []askedTopic) (list []describedTopic, err error) {
+func (s *Service) DescribeOffsets(ctx context.Context, id string, topics []askedTopic) ([]describedTopic, error) {
 	img := s.Image()
 	asked := ledger{} // as if the partitions asked for were the initialized ones
 	var missing []describedTopic
@@ -46,37 +46,46 @@ func (s *Service) DescribeOffsets(ctx context.Context, id string, topics []asked
 			return nil, err
 		}
 	}
+	return append(s.describeOffsets(ctx, img, id, asked), missing...), nil
+}
 
+// describeOffsets describes the initialized partitions of a ledger. The share coordinator is asked only about those that exist.
+func (s *Service) describeOffsets(ctx context.Context, img *metadata.Image, id string, asked ledger) (list []describedTopic) {
 	var partitions []sharestate.Partition
+	described := map[protocol.UUID][]describedPartition{}
 	for _, topic := range asked.topics() {
-		if img.Topics.ByID(topic) != nil {
-			partitions = appendPartitions(partitions, topic, union(asked[topic].initialized, nil))
+		if t, indexes := img.Topics.ByID(topic), union(asked[topic].initialized, nil); t != nil && len(indexes) > 0 {
+			existing, _ := slices.BinarySearch(indexes, int32(len(t.Partitions)))
+			partitions = appendPartitions(partitions, topic, indexes[:existing])
+			out := NoOffsets(askedTopic{Topic: t.Name, Partitions: indexes}, nil)
+			out.TopicID, described[topic] = topic, out.Partitions
+			list = append(list, out)
 		}
 	}
 	s.Persister.Summarize(ctx, id, partitions)
 	ends := s.endOffsets(ctx, img, partitions)
 	for topic, summaries := range sharestate.ByTopic(partitions) {
-		out := describedTopic{Topic: img.Topics.ByID(topic).Name, TopicID: topic}
-		for _, p := range summaries {
+		name := img.Topics.ByID(topic).Name
+		for i, p := range summaries {
 			v := describedPartition{Partition: p.Index, StartOffset: p.StartOffset, LeaderEpoch: p.LeaderEpoch, Lag: unknown}
-			switch end, started := ends[protocol.TopicPartition{Topic: out.Topic, Partition: p.Index}]; {
+			switch end, started := ends[protocol.TopicPartition{Topic: name, Partition: p.Index}]; {
 			case p.Err != nil: // Kafka does not tell the error
-				v.StartOffset, v.LeaderEpoch = unknown, 0
+				continue
 			case end.err != nil:
 				v = describedPartition{Partition: p.Index, Lag: unknown, ErrorCode: protocol.CodeOf(end.err), ErrorMessage: protocol.MessageOf(end.err)}
 			case started:
 				v.Lag = end.offset - p.StartOffset - int64(p.Completed)
 			}
-			out.Partitions = append(out.Partitions, v)
+			described[topic][i] = v
 		}
-		list = append(list, out)
 	}
-	return append(list, missing...), nil
+	return list
 }
 
 // NoOffsets returns a topic whose partitions have no start offset, and an error unless it is nil.
 func NoOffsets(topic askedTopic, err error) describedTopic {
 	out, message := describedTopic{Topic: topic.Topic}, protocol.MessageOf(err)
+	out.Partitions = slices.Grow(out.Partitions, len(topic.Partitions))
 	for _, index := range topic.Partitions {
 		out.Partitions = append(out.Partitions, describedPartition{Partition: index, StartOffset: unknown, Lag: unknown, ErrorCode: protocol.CodeOf(err), ErrorMessage: message})
 	}
