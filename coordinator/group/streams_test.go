@@ -273,3 +273,17 @@ func TestTheTaskOffsetsOfAGroupAreBounded(t *testing.T) {
 	require.Len(t, members[0].TaskOffsets, 1001)
 	require.Zero(t, members[0].TaskOffsets[0].Partition)
 }
+
+func TestAnEmptyStreamsGroupWatchesNoTopicsAndMissesNoChange(t *testing.T) {
+	r := newRig(t, streamsAtOnce)
+	r.topics(map[string]int32{"a": 1, "log": 1})
+	a := r.streamsThread("a", "a")
+	r.runStreams(time.Minute, a)
+	a.leave()
+	require.Empty(t, r.streamsGroup().Topics)
+	for _, n := range []int32{2, 3} { // while it is empty, and after that
+		r.topics(map[string]int32{"a": n, "log": n})
+		r.runStreams(time.Minute, a)
+		require.Len(t, a.tasks()[task.Active], int(n))
+	}
+}

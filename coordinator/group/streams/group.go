@@ -90,11 +90,26 @@ func (g *Group) Fence(d *membership.Decision, members ...*member) error {
 func (g *Group) Changed(old, m *member) {
 	g.hold(old, -1)
 	g.hold(m, +1)
-	if m == nil {
-		g.setProgress(old.ID, progress{})
+	if m != nil {
+		g.watchTopics()
+		return
 	}
-	if g.Empty() {
-		g.shutdownBy = ""
+	g.setProgress(old.ID, progress{})
+	if g.Empty() { // it may stay for days, so it keeps only what Describe needs
+		g.Drop()
+		g.Topics, g.shutdownBy = membership.Subscriptions{}, ""
+		if g.configured != nil && g.configured.Problem != nil {
+			g.configured = nil
+		}
+	}
+}
+
+// watchTopics has the group told when a topic of its topology changes. An empty group is not told.
+func (g *Group) watchTopics() {
+	if g.topology != nil && len(g.Topics) == 0 {
+		for _, topic := range g.topology.Topics() {
+			g.Subscribe(topic, 0, +1)
+		}
 	}
 }
 

@@ -178,7 +178,7 @@ func (b *beat) findTopology() error {
 // configure derives the tasks from the topology, again whenever one of its topics has changed.
 func (b *beat) configure() (err error) {
 	g := b.g
-	if b.hash, b.configured = g.MetadataHash, g.configured; b.configured == nil || g.MetadataStale(b.Now) {
+	if b.hash, b.configured = g.MetadataHash, g.configured; b.configured == nil || g.Empty() || g.MetadataStale(b.Now) {
 		topics := membership.Subscriptions{}
 		for _, name := range b.topology.Topics() {
 			topics.Add(name, 0, 1)

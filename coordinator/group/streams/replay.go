@@ -17,8 +17,8 @@ func (g *Group) Replay(r record.Record) (deleted bool) {
 	case *record.StreamsGroupTopologyValue:
 		g.Drop()
 		g.topology = topology.New(v)
-		for _, topic := range g.topology.Topics() {
-			g.Subscribe(topic, 0, +1)
+		if !g.Empty() {
+			g.watchTopics()
 		}
 	case *record.StreamsGroupMemberMetadataValue:
 		m := *g.MemberOrNew(r.Key.(*record.StreamsGroupMemberMetadataKey).MemberId)
