@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -236,5 +237,18 @@ func TestALongGroupIDIsNotCopiedForEachPartition(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		require.NoError(t, partitions[0].Err)
 		require.Less(t, int(after.TotalAlloc-before.TotalAlloc), len(partitions)*len(group)/4)
+	})
+}
+
+func TestAGroupIDIsInMemoryOnce(t *testing.T) {
+	inRig(t, alone, func(t *testing.T, r *rig) {
+		r.Initialize(t.Context(), strings.Repeat("g", 32_000), allOrders())
+		copies := map[uintptr]bool{}
+		r.Local.shards.View(0, func(s *state) {
+			for k := range s.partitions {
+				copies[reflect.ValueOf(k.GroupId).Pointer()] = true
+			}
+		})
+		require.Len(t, copies, 1)
 	})
 }

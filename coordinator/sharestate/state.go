@@ -3,6 +3,7 @@ package sharestate
 import (
 	"slices"
 	"time"
+	"unique"
 
 	"github.com/dohle-io/dohle/coordinator"
 	"github.com/dohle-io/dohle/metadata"
@@ -32,6 +33,8 @@ type stored struct {
 	newestLeader int32 // the highest leader epoch so far; unlike leaderEpoch it outlasts an initialization
 	offset       int64 // of the snapshot
 	updates      int32 // since the snapshot
+
+	group unique.Handle[string] // while it is held, all keys of the group share one copy of its id
 }
 
 func (s *state) Replay(raw coordinator.Record, at coordinator.Position) error {
@@ -46,13 +49,14 @@ func (s *state) Replay(raw coordinator.Record, at coordinator.Position) error {
 	}
 	p := s.partitions[r.Key]
 	if p == nil { // also for an update whose snapshot was pruned: a later snapshot follows
-		p = &stored{start: noOffset, offset: at.Offset}
+		p = &stored{start: noOffset, offset: at.Offset, group: unique.Make(r.Key.GroupId)}
+		r.Key.GroupId = p.group.Value()
 		s.partitions[r.Key] = p
 	}
 	if v := &r.Snapshot; r.Type == ShareSnapshot {
 		*p = stored{snapshotEpoch: v.SnapshotEpoch, stateEpoch: v.StateEpoch, leaderEpoch: v.LeaderEpoch, start: v.StartOffset,
 			completed: v.DeliveryCompleteCount, batches: fromRecord(v.StateBatches), created: v.CreateTimestamp, written: v.WriteTimestamp,
-			newestLeader: p.newestLeader, offset: at.Offset}
+			newestLeader: p.newestLeader, offset: at.Offset, group: p.group}
 	} else {
 		p.apply(&r.Update)
 	}
