@@ -274,7 +274,9 @@ func (sh *shard[M]) appendLocked(millis int64, r *Result, first int) (base int64
 	if sh.bytes, err = sh.batch.Append(sh.bytes[:0]); err != nil {
 		return 0, 0, err
 	}
-	if len(sh.bytes) > limit {
+	if len(sh.bytes) > limit { // most clients are told no reason
+		sh.all.o.Log.Warn().Int32("partition", sh.partition).Int("bytes", len(sh.bytes)).Int("limit", limit).
+			Msg("coordinator refuses a change: it is larger than max.message.bytes of the internal topic")
 		return 0, 0, kerr.MessageTooLarge
 	}
 	base, flushTo, err := sh.log.Append(sh.bytes, checks)
