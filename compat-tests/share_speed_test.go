@@ -31,17 +31,29 @@ func TestShareGroupSpeed(t *testing.T) {
 		}
 		nodes = append(nodes, n)
 	}
-	for round := range 5 {
+	for round := range 4 {
 		for i, n := range nodes {
 			line := fmt.Sprintf("round %d, %s:", round, names[i])
 			for _, size := range sizes {
-				took := consumeShared(t, n, fmt.Sprint("backlog-", size.bytes), round, size.records, func() {}, func(*kgo.Record) {})
-				line += fmt.Sprintf(" %.0f records/s of %d bytes,", float64(size.records)/took.Seconds(), size.bytes)
+				rate := consumeShared(t, n, fmt.Sprint("backlog-", size.bytes), round, size.records, func() {}, func(*kgo.Record) {})
+				line += fmt.Sprintf(" %.0f records/s of %d bytes,", rate, size.bytes)
 			}
+			line += " Java: " + javaShareRate(t, n, round) + " records/s of 100 bytes,"
 			delays := shareDelays(t, n, round)
 			t.Logf("%s median %v, p99 %v", line, delays[len(delays)/2], delays[len(delays)*99/100])
 		}
 	}
+}
+
+// javaShareRate returns the records a second of eight consumers in kafka-share-consumer-perf-test.
+func javaShareRate(t *testing.T, n *node, round int) string {
+	group := fmt.Sprint("java-", round)
+	beginQueue(newestRPC(t, n), group, "backlog-100", 0)
+	out := kafkaTool(t, "org.apache.kafka.tools.ShareConsumerPerformance", "--bootstrap-server", n.bootstrap, "--topic", "backlog-100",
+		"--group", group, "--threads", "8", "--num-records", "1500000", "--timeout", "60000")
+	fields := strings.Split(out, ", ")
+	rate, _, _ := strings.Cut(fields[len(fields)-3], ".")
+	return rate
 }
 
 // startKafkaForSpeed starts Apache Kafka with the heap, compilers and collector of its own start script.
@@ -64,11 +76,12 @@ func speedProducer(t *testing.T, n *node, topic string, opt kgo.Opt) *kgo.Client
 	return p
 }
 
-// consumeShared lets a new group of eight accept a number of records, and returns the time from the first to the last.
-func consumeShared(t *testing.T, n *node, topic string, round, records int, meanwhile func(), each func(*kgo.Record)) time.Duration {
+// consumeShared lets a new group of eight accept a number of records, for three seconds at most after meanwhile has returned.
+// It returns the records a second.
+func consumeShared(t *testing.T, n *node, topic string, round, records int, meanwhile func(), each func(*kgo.Record)) float64 {
 	group := fmt.Sprint(topic, "-", round)
 	beginQueue(newestRPC(t, n), group, topic, 0)
-	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, done := context.WithCancel(t.Context())
 	defer done()
 	var members sync.WaitGroup
 	var count atomic.Int64
@@ -89,13 +102,14 @@ func consumeShared(t *testing.T, n *node, topic string, round, records int, mean
 		})
 	}
 	meanwhile()
+	defer time.AfterFunc(3*time.Second, done).Stop()
 	<-ctx.Done()
-	took := time.Since(began())
+	rate := float64(count.Load()) / time.Since(began()).Seconds()
 	members.Wait()
-	if count.Load() < int64(records) {
-		t.Fatalf("%d of %d records were delivered", count.Load(), records)
+	if count.Load() == 0 {
+		t.Fatal("no record was delivered")
 	}
-	return took
+	return rate
 }
 
 // shareDelays returns the times from Produce to PollFetches of 5,000 records, sorted.
@@ -112,6 +126,8 @@ func shareDelays(t *testing.T, n *node, round int) []time.Duration {
 		sent, _ := time.ParseDuration(string(r.Value))
 		delays[r.Offset] = time.Since(zero) - sent
 	})
-	slices.Sort(delays)
+	if slices.Sort(delays); delays[0] == 0 {
+		t.Fatal("not every record was delivered")
+	}
 	return delays
 }

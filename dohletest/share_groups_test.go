@@ -74,6 +74,27 @@ func TestWaitingMembersGetRecordsInTurn(t *testing.T) {
 	})
 }
 
+func TestAMemberThatFillsTheWindowCanSoonAcknowledge(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), jobs)
+		id := shareJobs(t, b, 0, "share.partition.max.record.locks", "100")
+		write(t, b, "jobs", 101)
+		holder, other := newWorker(t, b, 1, id, "holder"), newWorker(t, b, 1, id, "other")
+		waited := func(w *worker) time.Duration {
+			began := time.Now()
+			require.Empty(t, w.fetch())
+			return time.Since(began).Round(10 * time.Millisecond)
+		}
+		require.Equal(t, "0-99#1", holder.fetch())
+		require.Zero(t, waited(holder))
+		time.Sleep(100 * time.Millisecond)
+		require.Equal(t, 100*time.Millisecond, waited(holder))
+		require.Equal(t, 200*time.Millisecond, waited(holder))
+		require.Equal(t, time.Second, waited(other))
+		require.Equal(t, time.Second, waited(holder))
+	})
+}
+
 func TestAnAbandonedShareFetchGetsNoRecords(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
 		b := dohletest.Start(t, dohletest.Net(n), jobs)

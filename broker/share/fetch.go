@@ -315,6 +315,9 @@ func (f *fetch) wait(ctx context.Context, live []*source) {
 		if f.look(live, last) {
 			return
 		}
+		if f.shorten(live) {
+			timer.Reset(f.remaining())
+		}
 		select {
 		case <-w.wake:
 		case <-logs.C():
@@ -324,4 +327,22 @@ func (f *fetch) wait(ctx context.Context, live []*source) {
 			return
 		}
 	}
+}
+
+// shortestWait is the least that shorten leaves of a wait.
+const shortestWait = 50 * time.Microsecond
+
+// shorten lowers maxWait if the member has locks in a full window, and reports whether it did. A client that fetches ahead
+// can't acknowledge while its fetch waits, so the whole group would wait for that. The member waits as long as it has had
+// its records: a slow one asks half as often each time.
+func (f *fetch) shorten(live []*source) (shortened bool) {
+	for _, s := range live {
+		if !s.loaded || s.open {
+			continue
+		}
+		if age, ok := s.p.heldFor(f.session.member); ok && max(age, shortestWait) < f.maxWait {
+			f.maxWait, shortened = max(age, shortestWait), true
+		}
+	}
+	return shortened
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -159,4 +160,17 @@ func (p *partition) hasTurn(w *waiter) bool {
 	}
 	_, open := p.window.Next(&p.m.settings(p.group).Rules)
 	return open
+}
+
+// heldFor returns how long ago a member got its newest lock; ok is false if it has none.
+func (p *partition) heldFor(member string) (age time.Duration, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	until := int64(0)
+	for l := range p.window.Locks {
+		if l.Member == member {
+			until, ok = max(until, l.Until), true
+		}
+	}
+	return time.Duration(p.m.now()+p.m.settings(p.group).LockMillis-until) * time.Millisecond, ok
 }
