@@ -190,6 +190,7 @@ func newDynamicBroker(t *testing.T, a *authority, start func(*testing.T, string,
 		"listener.name.tls.ssl.client.auth":       "required",
 		"listener.name.tls.ssl.truststore.type":   "PEM", "listener.name.tls.ssl.truststore.location": a.file("ca.pem"),
 
+		"log.flush.scheduler.interval.ms": "200", "log.flush.interval.ms": "3600000", // which would default to the first
 		"log.retention.ms": "-1", "log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "100",
 		"log.cleaner.backoff.ms": "200", "log.cleaner.dedupe.buffer.size": "8000000",
 		"producer.id.expiration.check.interval.ms": "200", "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",

@@ -230,22 +230,47 @@ func fileSize(b *dynamicBroker) string {
 	return either(max(info.Size(), 512*info.Sys().(*syscall.Stat_t).Blocks) >= 1_000_000, "full size", "size of the records")
 }
 
-// onDisk asks Linux (6.5 or later) whether a segment has unwritten pages. It does so after three records in turn, because all logs are
-// flushed now and then anyway.
-func onDisk(b *dynamicBroker) string {
-	topic := b.topicOf()
-	for range 3 {
-		b.produce(topic, sized(5000))
-		f, err := os.Open(b.files(topic, ".log")[0])
-		must(b.t, err)
-		var pages unix.Cachestat_t
-		must(b.t, unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0))
-		f.Close()
-		if pages.Dirty+pages.Writeback > 0 {
-			return "in memory"
+// onDisk returns a function that asks Linux (6.5 or later) whether a segment has unwritten pages. It does so after several records in
+// turn, because all logs are flushed now and then anyway.
+func onDisk(when func(ok func() bool) bool) func(*dynamicBroker) string {
+	return func(b *dynamicBroker) string {
+		topic := b.topicOf()
+		written := func() bool {
+			f, err := os.Open(b.files(topic, ".log")[0])
+			must(b.t, err)
+			defer f.Close()
+			var pages unix.Cachestat_t
+			must(b.t, unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0))
+			return pages.Dirty+pages.Writeback == 0
 		}
+		for range 4 {
+			if b.produce(topic, sized(200)); !when(written) {
+				return "in memory"
+			}
+		}
+		return "on the disk"
 	}
-	return "on the disk"
+}
+
+// keysAtOnce looks how far the first compaction of a log gets. The ratio allows no second one.
+func keysAtOnce(b *dynamicBroker) string {
+	const each, total = 10_000, 200_000
+	topic := b.topicOf("internal.segment.bytes", "200000", "min.cleanable.dirty.ratio", "0.99")
+	for first := 0; first <= total; first += each {
+		batch := newBatch(time.Now().UnixMilli(), each)
+		for i := range batch.records {
+			batch.records[i] = wireRecord(0, int64(i), fmt.Append(nil, first+i), []byte{})
+		}
+		must(b.t, kerr.ErrorForCode(b.produce(topic, batch).ErrorCode))
+	}
+	checkpoint, end := filepath.Join(b.files(topic, ".log")[0], "../../cleaner-offset-checkpoint"), ""
+	b.alter(topic, "cleanup.policy", "compact")
+	eventually(b.t, patience, topic+" is compacted", func() (found bool) {
+		text, _ := os.ReadFile(checkpoint)
+		_, end, found = strings.Cut(string(text), "\n"+topic+" 0 ")
+		return found
+	})
+	return either(strings.HasPrefix(end, fmt.Sprintln(total)), "all of them", "a part of them")
 }
 
 // compacted returns a function that looks whether the first record of a compacted topic goes: one with the key and value of all later

@@ -32,7 +32,8 @@ func dynamicKeys() []dynamicKey {
 		{broker: "log.index.size.max.bytes", topic: "segment.index.bytes", value: "12", what: "batches with an index entry each", see: indexFull, want: "a new segment"},
 		{broker: "log.index.interval.bytes", topic: "index.interval.bytes", value: "10", what: "the index of a segment of 2 kB", see: indexEntries, want: "entries"},
 		{broker: "log.preallocate", topic: "preallocate", value: "true", what: "the size or disk space of a new segment of 1 MB", see: fileSize, want: "full size"},
-		{broker: "log.flush.interval.messages", topic: "flush.messages", value: "1", what: "records when they are acknowledged", see: onDisk, want: "on the disk"},
+		{broker: "log.flush.interval.messages", topic: "flush.messages", value: "1", what: "records when they are acknowledged", see: onDisk(func(ok func() bool) bool { return ok() }), want: "on the disk"},
+		{broker: "log.flush.interval.ms", topic: "flush.ms", value: "100", what: "records a moment later", see: onDisk(soon), want: "on the disk"},
 
 		// retention and compaction
 		{broker: "log.retention.ms", topic: "retention.ms", value: "1000", what: "records from an hour ago", see: startMoves, want: "the log start moves"},
@@ -43,6 +44,9 @@ func dynamicKeys() []dynamicKey {
 		{broker: "log.cleaner.min.compaction.lag.ms", topic: "min.compaction.lag.ms", value: "86400000", what: "four records with one key", see: compacted(), want: "not compacted"},
 		{broker: "log.cleaner.max.compaction.lag.ms", topic: "max.compaction.lag.ms", value: "1000", what: "four records with one key, and a ratio of 1", see: compacted("min.cleanable.dirty.ratio", "1"), want: "compacted"},
 		{broker: "log.cleaner.delete.retention.ms", topic: "delete.retention.ms", value: "0", what: "a tombstone", see: tombstones, want: "gone"},
+		{broker: "log.cleaner.dedupe.buffer.size", value: "2000000", what: "one compaction of 200,000 keys", see: keysAtOnce, want: "a part of them"},
+		{broker: "log.cleaner.io.buffer.load.factor", value: "0.3", what: "one compaction of 200,000 keys", see: keysAtOnce, want: "a part of them"},
+		{broker: "log.cleaner.threads", value: "2", what: "one compaction of 200,000 keys, with a thread's part of the buffer", see: keysAtOnce, want: "a part of them"},
 		{broker: "log.cleaner.backoff.ms", value: "3600000", what: "four records with one key", see: compacted(), want: "not compacted"},
 		{broker: "log.cleaner.io.max.bytes.per.second", value: "100", what: "four records with one key", see: compacted(), want: "not compacted"},
 		{broker: "cordoned.log.dirs", scope: "per broker", value: "*", what: "a new topic", see: newTopic, want: "INVALID_REPLICATION_FACTOR"},
@@ -93,11 +97,7 @@ broker background.threads 12 100
 broker num.io.threads 10 100
 broker num.network.threads 4 100
 broker num.recovery.threads.per.data.dir 3 100
-broker log.cleaner.threads 2 100
-broker log.flush.interval.ms 1000 x
-broker log.cleaner.dedupe.buffer.size 9000000 1000
 broker log.cleaner.io.buffer.size 600000 -1
-broker log.cleaner.io.buffer.load.factor 0.8 x
 broker metric.reporters org.apache.kafka.common.metrics.JmxReporter
 broker log.local.retention.bytes 1000 -3
 broker log.local.retention.ms 1000 -3
@@ -119,7 +119,6 @@ broker group.consumer.assignor.offload.enable false x
 broker group.share.assignor.offload.enable false x
 broker group.streams.assignor.offload.enable false x
 one principal.builder.class org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder com.example.Builder
-topic flush.ms 1000 -1
 topic follower.replication.throttled.replicas 0:1 x
 topic leader.replication.throttled.replicas 0:1 x
 topic local.retention.bytes 1000 -3
