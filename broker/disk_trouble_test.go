@@ -285,7 +285,7 @@ func TestADiskWithoutSpaceNeverEndsTheNode(t *testing.T) {
 			require.Error(t, err)
 			time.Sleep(time.Minute)
 			require.ErrorContains(t, n.b.Quorum().Trouble(), "waits for space")
-			require.Contains(t, quorum.Consequence(n.b.Quorum().Trouble()), "stop this node")
+			require.Contains(t, quorum.Consequence(n.b.Quorum().Trouble()), "learns of no change")
 			require.True(t, n.b.Store().Dirs()[0].Full())
 			acked.reads(t, n, "t")
 		}
