@@ -6,7 +6,8 @@ GOLANGCI      := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 BENCHSTAT     := golang.org/x/perf/cmd/benchstat@latest
 VERSION       ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 BUILD         := CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION)"
-PKG           ?= ./...
+# storage is named first because its tests take longest.
+PKG           ?= ./storage ./...
 KAFKA         := DOHLE_KAFKA_CP=$(CURDIR)/compat-tests/kafka/classpath.txt KAFKA_CLASSPATH=$(CURDIR)/compat-tests/kafka/classpath.txt
 COMPAT        := cd compat-tests && $(GO) run ./cmd/compat
 FUZZTIME      ?= 30s

@@ -86,7 +86,8 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 		t.Skip("KAFKA_CLASSPATH is not set")
 	}
 	root := t.TempDir()
-	files := []string{"metadata/records_gen.go", "protocol/schema_gen.go", "protocol/record/control_gen.go", "coordinator/group/record/records_gen.go", "coordinator/transaction/records_gen.go"}
+	files := []string{"metadata/records_gen.go", "protocol/schema_gen.go", "protocol/record/control_gen.go", "coordinator/group/record/records_gen.go", "coordinator/transaction/records_gen.go",
+		"coordinator/sharestate/records_gen.go"}
 	for _, f := range files {
 		require.NoError(t, os.MkdirAll(filepath.Join(root, filepath.Dir(f)), 0o755))
 	}
