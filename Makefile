@@ -17,6 +17,8 @@ SLOW := \
   TestAWaitingRequestEndsAfterTheIdleTime \
   TestBadBatchesAreRefusedAsByKafka \
   TestClientsFillTheDiskAndNothingIsLost \
+  TestCompactionAsKafka \
+  TestConnectWritesEveryLineOnce \
   TestDynamicKeysHaveTheirEffectAtOnce \
   TestDynamicKeysHaveTheirEffectOnClusters \
   TestEcosystem \
