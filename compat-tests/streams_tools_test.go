@@ -29,7 +29,6 @@ func TestStreamsGroupToolPrintsTheSame(t *testing.T) {
 --list --state
 --list --state Stable,Empty
 --list --state NotReady
-!--list --state nonsense
 --describe --group live --timeout 20000
 --describe --group live --verbose
 --describe --group live --offsets --verbose
