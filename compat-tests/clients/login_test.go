@@ -53,6 +53,7 @@ func TestClientsLogIn(t *testing.T) {
 	}
 	files := certificates(t)
 	kafka, dohle := startProtected(t, "kafka", files), startProtected(t, "dohle", files)
+	t.Logf("ports of Apache Kafka: %v, of Dohle: %v", kafka, dohle)
 	t.Run("all", func(t *testing.T) {
 		for _, c := range table() {
 			t.Run(strings.Map(plain, c.name)+"-"+strings.ReplaceAll(c.version, " ", "-"), func(t *testing.T) {
