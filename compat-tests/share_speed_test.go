@@ -3,8 +3,11 @@ package compat
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,7 +20,7 @@ import (
 // Eight consumers of franz-go share one partition, on both brokers in turn. The log shows how many records a second they
 // accept, and how long a record takes from its producer at 1,000 a second. The first rounds warm up the JVM.
 func TestShareGroupSpeed(t *testing.T) {
-	sizes := []struct{ bytes, records int }{{100, 3_000_000}, {1024, 500_000}}
+	sizes := []struct{ bytes, records int }{{100, javaRecords}, {1024, 500_000}}
 	names, nodes := []string{"Kafka", "Dohle"}, []*node{}
 	for _, start := range []starter{startKafkaForSpeed, startDohle} {
 		dir, ports := t.TempDir(), freePorts(t, 2)
@@ -38,32 +41,57 @@ func TestShareGroupSpeed(t *testing.T) {
 				rate := consumeShared(t, n, fmt.Sprint("backlog-", size.bytes), round, size.records, func() {}, func(*kgo.Record) {})
 				line += fmt.Sprintf(" %.0f records/s of %d bytes,", rate, size.bytes)
 			}
-			line += " Java: " + javaShareRate(t, n, round) + " records/s of 100 bytes,"
+			line += " Java: " + javaShareRate(t, n, round)
 			delays := shareDelays(t, n, round)
 			t.Logf("%s median %v, p99 %v", line, delays[len(delays)/2], delays[len(delays)*99/100])
 		}
 	}
 }
 
-// javaShareRate returns the records a second of eight consumers in kafka-share-consumer-perf-test.
+// javaRecords is enough for the consumers' JVM to compile their code.
+const javaRecords = 20_000_000
+
+// javaShareRate returns the records a second of eight consumers in kafka-share-consumer-perf-test, and the processor time
+// that they and the broker have used.
 func javaShareRate(t *testing.T, n *node, round int) string {
 	group := fmt.Sprint("java-", round)
 	beginQueue(newestRPC(t, n), group, "backlog-100", 0)
-	out := kafkaTool(t, "org.apache.kafka.tools.ShareConsumerPerformance", "--bootstrap-server", n.bootstrap, "--topic", "backlog-100",
-		"--group", group, "--threads", "8", "--num-records", "1500000", "--timeout", "60000")
-	fields := strings.Split(out, ", ")
+	tool := exec.CommandContext(t.Context(), "java", append(fastJVM(t), "org.apache.kafka.tools.ShareConsumerPerformance", "--bootstrap-server", n.bootstrap,
+		"--topic", "backlog-100", "--group", group, "--threads", "8", "--num-records", fmt.Sprint(javaRecords), "--timeout", "300000")...)
+	before := n.processorTime()
+	out, err := tool.Output()
+	must(t, err)
+	fields := strings.Split(string(out), ", ")
 	rate, _, _ := strings.Cut(fields[len(fields)-3], ".")
-	return rate
+	return fmt.Sprintf("%s records/s of 100 bytes with %v of the broker's processor time and %v of the consumers',",
+		rate, n.processorTime()-before, tool.ProcessState.UserTime()+tool.ProcessState.SystemTime())
 }
 
-// startKafkaForSpeed starts Apache Kafka with the heap, compilers and collector of its own start script.
+// processorTime returns what the node's process has used so far, on Linux.
+func (n *node) processorTime() (sum time.Duration) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
+	must(n.t, err)
+	for _, field := range strings.Fields(string(stat))[13:15] {
+		ticks, err := strconv.Atoi(field)
+		must(n.t, err)
+		sum += time.Duration(ticks) * 10 * time.Millisecond
+	}
+	return sum
+}
+
+// fastJVM returns the arguments for the heap, compilers and collector of Apache Kafka's own start script.
+func fastJVM(t *testing.T) []string {
+	cp, err := classpath()
+	must(t, err)
+	return append(strings.Fields("-Xms1G -Xmx1G -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -cp"), cp)
+}
+
 func startKafkaForSpeed(t *testing.T, dir string, p props, format ...string) *node {
-	file, args := p.write(t, dir), jvm(t)
+	file := p.write(t, dir)
 	kafkaTool(t, "kafka.tools.StorageTool", append([]string{"format", "-c", file}, format...)...)
 	logging, err := filepath.Abs("kafka/log4j2.xml")
 	must(t, err)
-	n := launch(t, dir, "Kafka Server started", "java", append(strings.Fields("-Xms1G -Xmx1G -XX:+UseG1GC -XX:MaxGCPauseMillis=20"),
-		"-Dlog4j2.configurationFile="+logging, "-cp", args[slices.Index(args, "-cp")+1], "kafka.Kafka", file)...)
+	n := launch(t, dir, "Kafka Server started", "java", append(fastJVM(t), "-Dlog4j2.configurationFile="+logging, "kafka.Kafka", file)...)
 	n.bootstrap = clientAddress(p)
 	return n
 }

@@ -3,6 +3,7 @@ package share
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sort"
 
@@ -36,8 +37,12 @@ func (p *partition) take(demand *inflight.Demand, maxBytes int, wholeFirst bool,
 	if next, d.open = p.window.Next(&set.Rules); !d.open {
 		return d, nil
 	}
-	found, err := p.log.Read(&replica.Read{Offset: next, MaxBytes: maxBytes, WholeFirst: wholeFirst, Bound: set.bound,
-		NeedLeader: true, LeaderEpoch: -1, LastFetchedEpoch: -1, ReplicaID: replica.ConsumerID})
+	read := replica.Read{Offset: next, MaxBytes: maxBytes, WholeFirst: wholeFirst, Bound: set.bound,
+		NeedLeader: true, LeaderEpoch: -1, LastFetchedEpoch: -1, ReplicaID: replica.ConsumerID}
+	if demand != nil && wholeFirst {
+		read.MaxBytes = math.MaxInt // saves a search in the index; listBatchesLocked applies the limit
+	}
+	found, err := p.log.Read(&read)
 	if errors.Is(err, kerr.OffsetOutOfRange) { // deleted, or not written yet
 		if start := p.log.Log().LogStartOffset(); next < start {
 			p.window.Skip(start, true)
@@ -49,7 +54,7 @@ func (p *partition) take(demand *inflight.Demand, maxBytes int, wholeFirst bool,
 		d.records = found.Slice
 		return d, err
 	}
-	if d.acquired, err = p.acquireLocked(found.Slice, next, demand, set); len(d.acquired) == 0 {
+	if d.acquired, err = p.acquireLocked(found.Slice, next, maxBytes, demand, set); len(d.acquired) == 0 {
 		found.Slice.Release()
 		d.again = err == nil
 		return d, err
@@ -64,8 +69,8 @@ func (p *partition) take(demand *inflight.Demand, maxBytes int, wholeFirst bool,
 }
 
 // acquireLocked locks records of a slice that was read from the offset next. If there are none, the window has moved on.
-func (p *partition) acquireLocked(s storage.Slice, next int64, demand *inflight.Demand, set *settings) ([]inflight.Range, error) {
-	if err := p.listBatchesLocked(s, next, p.window.Reach(demand, &set.Rules), set.bound == replica.LastStable); err != nil {
+func (p *partition) acquireLocked(s storage.Slice, next int64, maxBytes int, demand *inflight.Demand, set *settings) ([]inflight.Range, error) {
+	if err := p.listBatchesLocked(s, next, p.window.Reach(demand, &set.Rules), maxBytes, set.bound == replica.LastStable); err != nil {
 		return nil, err
 	}
 	if first := p.batches[0].First; first > next { // compaction has removed the records before
@@ -81,8 +86,9 @@ func (p *partition) acquireLocked(s storage.Slice, next int64, demand *inflight.
 	return p.window.Acquire(demand, p.batches, &set.Rules), nil
 }
 
-// listBatchesLocked sets batches and positions to those of s, which was read from the offset next, up to the offset last.
-func (p *partition) listBatchesLocked(s storage.Slice, next, last int64, committed bool) (err error) {
+// listBatchesLocked sets batches and positions to those of s, which was read from the offset next, up to the offset last
+// and maxBytes. The first batch is always listed.
+func (p *partition) listBatchesLocked(s storage.Slice, next, last int64, maxBytes int, committed bool) (err error) {
 	var aborted []storage.AbortedTxn
 	if committed {
 		if aborted, err = p.log.Log().AbortedTransactions(next, last+1); err != nil {
@@ -91,6 +97,10 @@ func (p *partition) listBatchesLocked(s storage.Slice, next, last int64, committ
 	}
 	p.batches, p.positions = p.batches[:0], append(p.positions[:0], 0)
 	err = s.Headers(func(header record.Batch) bool {
+		end := p.positions[len(p.batches)] + header.Size()
+		if len(p.batches) > 0 && (next > last || end > maxBytes) {
+			return false
+		}
 		b := inflight.LogBatch{First: header.BaseOffset(), Last: header.LastOffset()}
 		if header.Magic() < 2 { // the header of an old message does not tell its first offset
 			b.First = next
@@ -98,9 +108,9 @@ func (p *partition) listBatchesLocked(s storage.Slice, next, last int64, committ
 		b.Aborted = header.IsTransactional() && !header.IsControl() && slices.ContainsFunc(aborted, func(a storage.AbortedTxn) bool {
 			return a.ProducerID == header.ProducerID() && a.FirstOffset <= b.Last && b.Last <= a.LastOffset
 		})
-		p.batches, p.positions = append(p.batches, b), append(p.positions, p.positions[len(p.batches)]+header.Size())
+		p.batches, p.positions = append(p.batches, b), append(p.positions, end)
 		next = b.Last + 1
-		return next <= last
+		return true
 	})
 	if err != nil {
 		return errors.Join(kerr.KafkaStorageError, err)

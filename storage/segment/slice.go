@@ -34,9 +34,16 @@ func (s Slice) BaseOffset() int64 {
 // Partial reports whether the read had more batches below its end: beyond its byte limit, or in the next segment.
 func (s Slice) Partial() bool { return s.more }
 
-// Headers calls visit with the header of each batch, valid during the call, until it returns false.
+// Headers calls visit with the header of each batch, valid during the call, until it returns false. A Read that
+// continues with that batch needs no index.
 func (s Slice) Headers(visit func(h record.Batch) bool) error {
-	_, err := Headers(s.seg.logName(), s.file, s.pos, s.pos+s.n, func(h record.Batch, _ int64) bool { return visit(h) })
+	_, err := Headers(s.seg.logName(), s.file, s.pos, s.pos+s.n, func(h record.Batch, pos int64) bool {
+		more := visit(h)
+		if !more {
+			s.seg.remember(place{pos: pos, base: h.BaseOffset()})
+		}
+		return more
+	})
 	return err
 }
 
