@@ -106,6 +106,26 @@ func TestAnAbandonedShareFetchGetsNoRecords(t *testing.T) {
 	})
 }
 
+func TestAMemberThatLosesItsRightsWhileItWaitsGetsNoRecords(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), jobs, dohletest.Config("allow.everyone.if.no.acl.found", "true"),
+			dohletest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+		w := newWorker(t, b, 1, shareJobs(t, b, 0), "a")
+		allow := func(op kadm.ACLOperation) {
+			made, err := kadm.NewClient(w.client).CreateACLs(t.Context(), kadm.NewACLs().Topics("jobs").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:*").AllowHosts().Operations(op))
+			require.NoError(t, err)
+			require.NoError(t, made[0].Err)
+			time.Sleep(100 * time.Millisecond)
+		}
+		got := w.fetchLater()
+		allow(kadm.OpWrite) // and nothing else from now on
+		write(t, b, "jobs", 1)
+		require.Contains(t, <-got, "TOPIC_AUTHORIZATION_FAILED")
+		allow(kadm.OpRead)
+		require.Equal(t, "0-0#1", w.fetch())
+	})
+}
+
 func TestShareSessionsAreLimitedAndEndWithTheirConnection(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
 		b := dohletest.Start(t, dohletest.Net(n), jobs, dohletest.Config("group.share.max.share.sessions", "1"), dohletest.Config("group.share.max.size", "1"))
@@ -225,6 +245,38 @@ func TestShareGroupsSkipWhatIsAbortedOrDeleted(t *testing.T) {
 	})
 }
 
+func TestALargeAbortedBatchIsSkippedAsAWhole(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), jobs)
+		w := newWorker(t, b, 1, shareJobs(t, b, 0, "share.isolation.level", "read_committed", "share.partition.max.record.locks", "100"), "a")
+		c := client(t, b, kgo.TransactionalID("x"), kgo.DefaultProduceTopic("jobs"), kgo.ManualFlushing())
+		defer c.Close()
+		require.NoError(t, c.BeginTransaction())
+		for range 5000 {
+			c.Produce(t.Context(), kgo.StringRecord(""), nil)
+		}
+		require.NoError(t, c.Flush(t.Context()))
+		require.NoError(t, c.EndTransaction(t.Context(), kgo.TryAbort))
+		w.mode, w.maxRecords = 1, 1
+		require.Equal(t, "5000-5000#1", w.fetch(), "the marker")
+	})
+}
+
+func TestDeadLettersFitTheSegmentsOfTheirTopic(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), jobs, dohletest.Config("message.max.bytes", "2000000"),
+			dohletest.Topic("dlq.jobs", 1, "errors.deadletterqueue.group.enable", "true", "segment.bytes", "1048576"))
+		w := newWorker(t, b, 1, shareJobs(t, b, 0, withLetters...), "a")
+		c := client(t, b, kgo.ProducerBatchMaxBytes(2_000_000))
+		defer c.Close()
+		require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs", Value: make([]byte, 1<<20)}).FirstErr())
+		require.Equal(t, "0-0#1", w.fetch())
+		require.NoError(t, w.acknowledge(inflight.Reject, 0, 0))
+		b.WaitShareGroupCaughtUp("workers", "jobs")
+		require.Equal(t, []string{"0 "}, deadLetters(t, b))
+	})
+}
+
 func TestDeadLettersFitTheirTopic(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
 		b := dohletest.Start(t, dohletest.Net(n), dohletest.Topic("jobs", 1, "max.message.bytes", "100000"),
@@ -323,6 +375,25 @@ func TestADeadLetterIsWrittenOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALetterAboutADeletedTopicDoesNotReplaceANewOne(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		b := dohletest.Start(t, dohletest.Net(n), letterTopic)
+		for _, value := range []string{"old", "new"} {
+			createTopic(t, b, "jobs", 1)
+			w, c := newWorker(t, b, 1, shareJobs(t, b, 0, withLetters...), value), client(t, b, kgo.DefaultProduceTopic("jobs"))
+			defer c.Close()
+			require.NoError(t, c.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr())
+			require.Equal(t, "0-0#1", w.fetch())
+			dohletest.InterceptOnce(b, func(*kmsg.ProduceRequest) dohletest.Reaction { return dohletest.Fail(kerr.RequestTimedOut) })
+			require.NoError(t, w.acknowledge(inflight.Reject, 0, 0))
+			b.WaitShareGroupCaughtUp("workers", "jobs")
+			_, err := kadm.NewClient(c).DeleteTopic(t.Context(), "jobs")
+			require.NoError(t, err)
+		}
+		require.Equal(t, []string{"0 old", "0 new"}, deadLetters(t, b))
+	})
 }
 
 // Members accept, release, reject and forget records and lose their sessions, while records arrive and brokers are killed.

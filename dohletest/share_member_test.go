@@ -26,8 +26,9 @@ type worker struct {
 	broker int
 	epoch  int32
 
-	maxRecords, minBytes int32
-	wait                 time.Duration
+	maxRecords, minBytes, maxBytes int32
+	mode                           int8 // 1 = record_limit
+	wait                           time.Duration
 }
 
 type acquired = kmsg.ShareFetchResponseTopicPartitionAcquiredRecord
@@ -59,7 +60,7 @@ func shareJobs(t *testing.T, b *dohletest.Broker, start int64, configs ...string
 
 func newWorker(t *testing.T, s server, broker int, topic [16]byte, id string) *worker {
 	w := &worker{t: t, client: client(t, s, kgo.ClientID(id), kgo.RequestTimeoutOverhead(time.Minute), kgo.ConnIdleTimeout(15*time.Minute)),
-		id: id, topic: topic, broker: broker, maxRecords: 100, minBytes: 1, wait: time.Second}
+		id: id, topic: topic, broker: broker, maxRecords: 100, minBytes: 1, maxBytes: 1 << 20, wait: time.Second}
 	t.Cleanup(w.client.Close)
 	return w
 }
@@ -69,7 +70,8 @@ func (w *worker) request(more bool, kind int8, records ...acquired) (p kmsg.Shar
 	req, own := kmsg.NewPtrShareFetchRequest(), kmsg.NewShareFetchRequestTopicPartition()
 	req.GroupID, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck, req.MaxBytes = new("workers"), &w.id, w.epoch, kind == inflight.Renew, 0
 	if more {
-		req.MaxBytes, req.MinBytes, req.MaxRecords, req.BatchSize, req.MaxWaitMillis = 1<<20, w.minBytes, w.maxRecords, w.maxRecords, int32(w.wait.Milliseconds())
+		req.MaxBytes, req.MinBytes, req.MaxRecords, req.BatchSize, req.MaxWaitMillis = w.maxBytes, w.minBytes, w.maxRecords, w.maxRecords, int32(w.wait.Milliseconds())
+		req.ShareAcquireMode = w.mode
 	}
 	for _, r := range records {
 		own.AcknowledgementBatches = append(own.AcknowledgementBatches,

@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/broker"
 	"github.com/dohle-io/dohle/internal/clock"
@@ -95,6 +97,24 @@ func TestThePageSaysWhatClientsDid(t *testing.T) {
 	require.False(t, hasLateTransaction(p.Log(), clock.Millis(now.Add(-time.Minute))))
 	require.True(t, hasLateTransaction(p.Log(), clock.Millis(now.Add(time.Minute))))
 	require.NoError(t, writer.EndTransaction(t.Context(), kgo.TryAbort))
+}
+
+func TestThePageSaysHowFarAShareGroupIs(t *testing.T) {
+	_, connect, scrape := start(t)
+	writer := connect(kgo.DefaultProduceTopic("jobs"), kgo.AllowAutoTopicCreation())
+	require.NoError(t, writer.ProduceSync(t.Context(), kgo.StringRecord("a"), kgo.StringRecord("b"), kgo.StringRecord("c")).FirstErr())
+	begin := kmsg.AlterShareGroupOffsetsRequest{GroupID: "workers", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "jobs", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1}}}}}
+	require.Eventually(t, func() bool { // the coordinators' topics are new
+		resp, err := begin.RequestWith(t.Context(), writer)
+		return err == nil && resp.ErrorCode == 0 && resp.Topics[0].Partitions[0].ErrorCode == 0
+	}, time.Minute, 10*time.Millisecond)
+	require.Equal(t, 2, connect(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.FetchMaxWait(50*time.Millisecond)).PollFetches(t.Context()).NumRecords())
+	require.EventuallyWithT(t, func(t *assert.CollectT) { // a scrape does not wait long for the lag
+		page := scrape()
+		require.Contains(t, page, `kafka_consumergroup_lag{consumergroup="workers",topic="jobs",partition="0"} 2`+"\n")
+		require.Contains(t, page, `dohle_share_locked_records{group="workers",topic="jobs",partition="0"} 2`+"\n")
+	}, 20*time.Second, 10*time.Millisecond)
 }
 
 // Operators watch clusters of thousands of partitions every few seconds.

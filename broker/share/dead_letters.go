@@ -1,6 +1,7 @@
 package share
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"strconv"
@@ -185,8 +186,9 @@ func (p *partition) headers(f inflight.Failed) []record.Header {
 	}
 }
 
-// offsetIn returns the offset of the record that a letter is about, if it is one of this share partition.
-func (p *partition) offsetIn(letter *record.Record) (offset int64, ok bool) {
+// offsetIn returns the offset of the record that a letter is about, if it is one of this share partition. A letter
+// with a copy of another record is about a deleted topic of the same name.
+func (p *letterWriter) offsetIn(letter *record.Record) (offset int64, ok bool) {
 	own := map[string]string{headerTopic: p.name, headerPartition: strconv.Itoa(int(p.index)), headerGroup: p.group.id}
 	for name, value := range letter.AllHeaders() {
 		if string(name) == headerOffset {
@@ -196,12 +198,17 @@ func (p *partition) offsetIn(letter *record.Record) (offset int64, ok bool) {
 			delete(own, string(name))
 		}
 	}
-	return offset, ok && len(own) == 0
+	if !ok || len(own) > 0 {
+		return 0, false
+	}
+	r, _, _ := p.from.at(offset) // empty after an error
+	known := len(r.Key)+len(r.Value) > 0 && len(letter.Key)+len(letter.Value) > 0
+	return offset, !known || bytes.Equal(r.Key, letter.Key) && bytes.Equal(r.Value, letter.Value)
 }
 
 // findLetters returns those of the due records that the partition's last batch of letters is about. Earlier batches
 // don't matter: their records were stored as Archived before the next was written.
-func (p *partition) findLetters(in *letterTopic, due []inflight.Failed) (found []inflight.Failed, err error) {
+func (p *letterWriter) findLetters(in *letterTopic, due []inflight.Failed) (found []inflight.Failed, err error) {
 	offsets, err := in.lastBatch(p.ctx, p.offsetIn)
 	slices.Sort(offsets)
 	for _, offset := range slices.Compact(offsets) {
