@@ -26,6 +26,8 @@ type shard[M Machine] struct {
 	all              *Shards[M]
 	partition, epoch int32
 	log              Log
+	life             context.Context // ends when it resigns
+	end              context.CancelFunc
 
 	mu      sync.Mutex
 	state   shardState
@@ -60,7 +62,8 @@ type parked struct {
 }
 
 func newShard[M Machine](s *Shards[M], partition, epoch int32, log Log) *shard[M] {
-	return &shard[M]{all: s, partition: partition, epoch: epoch, log: log, timers: map[Timer]*timer{}, waiting: map[Token]*waiting{}}
+	life, end := context.WithCancel(context.Background())
+	return &shard[M]{all: s, partition: partition, epoch: epoch, log: log, life: life, end: end, timers: map[Timer]*timer{}, waiting: map[Token]*waiting{}}
 }
 
 // ask calls decide for a request and reports whether the caller must wait for w.done.
@@ -374,6 +377,7 @@ func (sh *shard[M]) resignLocked() {
 		return
 	}
 	sh.state = resigned
+	sh.end()
 	sh.all.o.Changed()
 	for _, w := range sh.waiting {
 		if planted(bugLeavesWaiting) {

@@ -162,6 +162,16 @@ func (s *Shards[M]) Leads(partition, epoch int32) bool {
 	return sh != nil && sh.epoch == epoch
 }
 
+// Leadership returns a context that ends with the present leadership of a partition; nil if this node does not lead it.
+func (s *Shards[M]) Leadership(partition int32) context.Context {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if sh := s.shards[partition]; sh != nil {
+		return sh.life
+	}
+	return nil
+}
+
 // Ask lets decide handle a request with the machine of a partition and returns the response, which this or a later
 // Result gives. On an error it returns what refuse makes of the code: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS,
 // COORDINATOR_NOT_AVAILABLE, or the error of the append. When ctx ends the caller stops waiting; the decision stays.

@@ -70,7 +70,7 @@ func New(o Options) *Coordinator {
 		LoadBuffer:    int(config.OffsetsLoadBufferSize.Get(o.Config)),
 		CommitTimeout: config.OffsetsCommitTimeoutMs.Get(o.Config),
 	})
-	c.shares = share.NewService(share.Options{Decide: c.decide, Image: c.image.Load, Persister: o.Persister, Ask: o.Ask})
+	c.shares = share.NewService(share.Options{Decide: c.decide, WhileCoordinator: c.whileCoordinator, Image: c.image.Load, Persister: o.Persister, Ask: o.Ask})
 	return c
 }
 

@@ -20,6 +20,8 @@
 //   - A broker does one such change of a group at a time.
 //   - A partition that was assigned is initialized again only by an administrator. Each attempt to initialize it has a higher
 //     group epoch than the one before, so the share coordinator refuses a late request of an earlier group coordinator.
+//     A deletion has no epoch in Kafka's protocol. A broker stops repeating it when it learns that it has lost the group; one
+//     that it has sent before may still arrive late, as in Apache Kafka.
 //
 // Goroutines: one for each group whose partitions are being initialized, at most maxInitializations.
 //

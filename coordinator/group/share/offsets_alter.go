@@ -20,7 +20,7 @@ func (s *Service) AlterOffsets(ctx context.Context, _ membership.Caller, req *km
 	resp := req.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse)
 	img := s.Image()
 	partitions := startOffsets(img, req)
-	err := s.exclusively(ctx, req.GroupID, func() error { return s.alter(ctx, req.GroupID, len(req.Topics) > 0, partitions) })
+	err := s.exclusively(ctx, req.GroupID, func(ctx context.Context) error { return s.alter(ctx, req.GroupID, len(req.Topics) > 0, partitions) })
 	if resp.ErrorCode, resp.ErrorMessage = explained(err); err != nil {
 		return resp
 	}
@@ -67,9 +67,6 @@ func startOffsets(img *metadata.Image, req *kmsg.AlterShareGroupOffsetsRequest) 
 // alter initializes partitions with their start offsets, and leaves the outcome in each. With create, a missing group is created
 // even if there are none.
 func (s *Service) alter(ctx context.Context, id string, create bool, partitions []sharestate.Partition) error {
-	if id == "" {
-		return kerr.InvalidGroupID
-	}
 	var invalid error
 	if i := slices.IndexFunc(partitions, func(p sharestate.Partition) bool { return p.Index < 0 }); i >= 0 {
 		invalid = protocol.Errorf(kerr.UnknownServerError, "Initialize share group parameters has invalid partitionId - %s %s %d", id, partitions[i].Topic, partitions[i].Index)

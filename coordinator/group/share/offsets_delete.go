@@ -55,7 +55,7 @@ func (s *Service) DeleteState(ctx context.Context, id string) error {
 // deleteTopics deletes the state of the topics that choose takes from the ledger of an empty group. It returns their partitions,
 // each with its outcome.
 func (s *Service) deleteTopics(ctx context.Context, id string, choose func(*Group) ledger) (partitions []sharestate.Partition, err error) {
-	err = s.exclusively(ctx, id, func() error {
+	err = s.exclusively(ctx, id, func(ctx context.Context) error {
 		err := s.withGroup(ctx, id, func(g *Group, d *membership.Decision) error {
 			if !g.Empty() {
 				return kerr.NonEmptyGroup

@@ -20,6 +20,10 @@ type Options struct {
 	// decide returns an error, nothing changes.
 	Decide func(ctx context.Context, group string, decide func(*membership.Partition, *membership.Decision) error) error
 
+	// WhileCoordinator calls do with a context that also ends when this broker stops coordinating the group. The error is
+	// NOT_COORDINATOR then.
+	WhileCoordinator func(ctx context.Context, group string, do func(context.Context) error) error
+
 	Image     func() *metadata.Image
 	Persister sharestate.Persister
 	Ask       func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) // also this broker
@@ -54,8 +58,12 @@ func (s *Service) withGroup(ctx context.Context, id string, decide func(*Group, 
 	})
 }
 
-// exclusively calls change when no other change of a group's state is under way.
-func (s *Service) exclusively(ctx context.Context, id string, change func() error) error {
+// exclusively calls change when no other change of a group's state is under way. Its context ends when another broker
+// takes the group over, so that it repeats no request to the share coordinator after that.
+func (s *Service) exclusively(ctx context.Context, id string, change func(context.Context) error) error {
+	if id == "" {
+		return kerr.InvalidGroupID
+	}
 	s.mu.Lock()
 	for other := s.busy[id]; other != nil; other = s.busy[id] {
 		s.mu.Unlock()
@@ -74,7 +82,7 @@ func (s *Service) exclusively(ctx context.Context, id string, change func() erro
 		close(s.busy[id])
 		delete(s.busy, id)
 	}()
-	return change()
+	return s.WhileCoordinator(ctx, id, change)
 }
 
 // finish writes to the ledger what the share coordinator has done with partitions.
@@ -110,7 +118,7 @@ const (
 // initialize creates the state of a group's new partitions. Those that were added to a topic that the group reads already
 // start at offset 0, so that none of their records is skipped.
 func (s *Service) initialize(ctx context.Context, id string) {
-	err := s.exclusively(ctx, id, func() error {
+	err := s.exclusively(ctx, id, func(ctx context.Context) error {
 		var partitions []sharestate.Partition
 		err := s.withGroup(ctx, id, func(g *Group, _ *membership.Decision) error {
 			for _, topic := range g.ledger.topics() {
