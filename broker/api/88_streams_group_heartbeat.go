@@ -37,9 +37,6 @@ func (d *Dispatcher) streamsGroupHeartbeat(c *server.Ctx, req *kmsg.StreamsGroup
 		return streams.NewAnswer(req, err).StreamsGroupHeartbeatResponse
 	}
 	answer := askGroups(c, req, d.h.Groups.StreamsGroupHeartbeat)
-	if len(answer.PartitionsByUserEndpoint) > 0 && !c.Grow(protocol.MemoryOf(&answer.PartitionsByUserEndpoint)) {
-		return streams.NewAnswer(req, kerr.InvalidRequest).StreamsGroupHeartbeatResponse
-	}
 	for i, status := range answer.Status {
 		if status.StatusCode == topology.MissingInternalTopics {
 			answer.Status[i].StatusDetail += d.createForStreams(c, req.Group, answer.Missing)

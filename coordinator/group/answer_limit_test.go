@@ -90,3 +90,16 @@ func TestAnswersAboutTheSameGroupsAreBounded(t *testing.T) {
 		refusedFrom(codes, 100)
 	})
 }
+
+func TestTheEndpointsInAStreamsHeartbeatNeedMemoryOfTheAnswer(t *testing.T) {
+	withShares(t, streamsAtOnce, func(t *testing.T, s shareStorm, _ func()) {
+		s.publish(map[string]int32{"a": 1000, "log": 1000}, nil)
+		synctest.Wait()
+		join := new(rig).streamsThread("m", "p").next
+		join.EndpointInformationEpoch, join.UserEndpoint = -1, &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "h"}
+		require.Len(t, s.c.StreamsGroupHeartbeat(t.Context(), limited(6000), &join).PartitionsByUserEndpoint, 1)
+		refused := s.c.StreamsGroupHeartbeat(t.Context(), limited(3000), &join)
+		require.Equal(t, kerr.InvalidRequest.Code, refused.ErrorCode)
+		require.Empty(t, refused.PartitionsByUserEndpoint)
+	})
+}
