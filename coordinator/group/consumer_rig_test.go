@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -81,15 +82,12 @@ func (c *consumerClient) request() *kmsg.ConsumerGroupHeartbeatRequest {
 }
 
 func (c *consumerClient) owned() []kmsg.ConsumerGroupHeartbeatRequestTopic {
-	epochs := map[protocol.UUID]map[int32]int32{}
+	var parts []membership.Held[protocol.UUID]
 	for p := range c.has {
-		if epochs[p.topic] == nil {
-			epochs[p.topic] = map[int32]int32{}
-		}
-		epochs[p.topic][p.partition] = 0
+		parts = append(parts, membership.HeldSince(p.topic, []int32{p.partition}, nil, 0))
 	}
 	list := []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	for _, t := range holdingOf(epochs) {
+	for _, t := range membership.HoldingOf(parts) {
 		list = append(list, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.Topic, Partitions: t.Partitions})
 	}
 	return list

@@ -50,7 +50,6 @@ const (
 
 var (
 	encode                 = membership.Encode
-	holdingOf              = membership.HoldingOf[protocol.UUID]
 	readSubscription       = consumer.ReadSubscription
 	readAssignment         = consumer.ReadAssignment
 	heartbeatRefused       = consumer.HeartbeatRefused

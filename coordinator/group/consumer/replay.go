@@ -109,17 +109,9 @@ func (g *Group) resolve(pattern string, to *resolvedRegex) {
 // heldByRecord returns the partitions of a record. Records before Kafka 4.4 have no epochs of partitions; then the
 // member epoch is used, or 0 if it is negative.
 func heldByRecord(list []record.ConsumerGroupCurrentMemberAssignmentValueTopicPartitions, memberEpoch int32) holding {
-	epochs := map[protocol.UUID]map[int32]int32{}
+	var parts holding
 	for _, t := range list {
-		if epochs[t.TopicId] == nil {
-			epochs[t.TopicId] = map[int32]int32{}
-		}
-		for i, p := range t.Partitions {
-			epochs[t.TopicId][p] = max(memberEpoch, 0)
-			if len(t.AssignmentEpochs) == len(t.Partitions) {
-				epochs[t.TopicId][p] = t.AssignmentEpochs[i]
-			}
-		}
+		parts = append(parts, membership.HeldSince(t.TopicId, t.Partitions, t.AssignmentEpochs, max(memberEpoch, 0)))
 	}
-	return membership.HoldingOf(epochs)
+	return membership.HoldingOf(parts)
 }

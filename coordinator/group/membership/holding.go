@@ -45,19 +45,48 @@ type Held[K Key[K]] struct {
 	Epochs     []int32 // as long as Partitions
 }
 
-// HoldingOf returns the Holding with these epochs by topic and partition.
-func HoldingOf[K Key[K]](epochs map[K]map[int32]int32) (h Holding[K]) {
-	topics := make([]K, 0, len(epochs))
-	for id := range epochs {
-		topics = append(topics, id)
-	}
-	slices.SortFunc(topics, K.Compare)
-	for _, id := range topics {
-		for _, p := range SortedKeys(epochs[id]) {
-			h = h.add(id, p, epochs[id][p])
+// HoldingOf returns partitions that are given in any order as a Holding, which may share their lists. Of a partition that is
+// given twice, the last epoch counts.
+func HoldingOf[K Key[K]](parts []Held[K]) (h Holding[K]) {
+	for _, t := range slices.SortedStableFunc(slices.Values(parts), func(t, u Held[K]) int { return t.Topic.Compare(u.Topic) }) {
+		if n := len(h); n > 0 && h[n-1].Topic == t.Topic {
+			h[n-1].Partitions, h[n-1].Epochs = append(h[n-1].Partitions, t.Partitions...), append(h[n-1].Epochs, t.Epochs...)
+		} else if len(t.Partitions) > 0 {
+			h = append(h, Held[K]{t.Topic, slices.Clip(t.Partitions), slices.Clip(t.Epochs)})
 		}
 	}
+	for i, t := range h {
+		h[i] = t.sorted()
+	}
 	return h
+}
+
+// sorted returns t with its partitions ascending, each once. Usually they are already.
+func (t Held[K]) sorted() Held[K] {
+	ascending := true
+	for i := 1; i < len(t.Partitions); i++ {
+		ascending = ascending && t.Partitions[i-1] < t.Partitions[i]
+	}
+	if ascending {
+		return t
+	}
+	epochs := make(map[int32]int32, len(t.Partitions))
+	for i, p := range t.Partitions {
+		epochs[p] = t.Epochs[i]
+	}
+	t.Partitions, t.Epochs = SortedKeys(epochs), nil
+	for _, p := range t.Partitions {
+		t.Epochs = append(t.Epochs, epochs[p])
+	}
+	return t
+}
+
+// HeldSince returns partitions with their epochs, or with the same one for all if those are missing, as in records before Kafka 4.4.
+func HeldSince[K Key[K]](topic K, partitions, epochs []int32, otherwise int32) Held[K] {
+	if len(epochs) != len(partitions) {
+		epochs = slices.Repeat([]int32{otherwise}, len(partitions))
+	}
+	return Held[K]{topic, partitions, epochs}
 }
 
 func (h Holding[K]) topic(id K) *Held[K] {
@@ -127,18 +156,7 @@ func (h Holding[K]) Merge(o Holding[K]) Holding[K] {
 	if len(o) == 0 {
 		return h
 	}
-	epochs := map[K]map[int32]int32{}
-	for _, from := range []Holding[K]{h, o} {
-		for _, t := range from {
-			if epochs[t.Topic] == nil {
-				epochs[t.Topic] = map[int32]int32{}
-			}
-			for i, p := range t.Partitions {
-				epochs[t.Topic][p] = t.Epochs[i]
-			}
-		}
-	}
-	return HoldingOf(epochs)
+	return HoldingOf(slices.Concat(h, o))
 }
 
 // WithEpoch returns the partitions of an assignment, with the same epoch for all.

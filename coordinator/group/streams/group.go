@@ -18,7 +18,7 @@ type Group struct {
 	// Rebuilt from records.
 	topology *topology.Topology               // nil before its record
 	stored   record.StreamsGroupMetadataValue // the newest record of the group epoch
-	held     map[processTask]int              // → members that have it or are revoking it
+	held     map[processKey]map[int32]int32   // by partition: how many members have the task or are revoking it
 
 	// Soft.
 	configured    *topology.Configured // with the topics of MetadataHash; nil until a heartbeat has done that
@@ -60,7 +60,7 @@ var spec = membership.Spec[details]{
 
 // New returns a group without records; see membership.NewCore.
 func New(p *membership.Partition, id string, index membership.TopicIndex) *Group {
-	g := &Group{held: map[processTask]int{}, progress: map[string]progress{}}
+	g := &Group{held: map[processKey]map[int32]int32{}, progress: map[string]progress{}}
 	g.Core = membership.NewCore(p, id, index, &spec, membership.Rules[task.Key, details](g))
 	g.stored = record.StreamsGroupMetadataValue{Epoch: g.Epoch, ValidatedTopologyEpoch: -1, StoredDescriptionTopologyEpoch: -1, FailedDescriptionTopologyEpoch: -1}
 	return g

@@ -7,24 +7,31 @@ import (
 	"github.com/dohle-io/dohle/coordinator/group/streams/task"
 )
 
-// processTask is a task in one role in one process.
-type processTask struct {
-	process   string
-	key       task.Key
-	partition int32
+// processKey names the tasks of a subtopology that one process has in one role.
+type processKey struct {
+	process string
+	key     task.Key
 }
 
 // hold adds the tasks of a member, which may be nil, to those of its process, or subtracts them.
-func (g *Group) hold(m *member, by int) {
+func (g *Group) hold(m *member, by int32) {
 	if m == nil {
 		return
 	}
 	for _, t := range slices.Concat(m.Assigned, m.Revoking) {
+		id := processKey{m.Details.process, t.Topic}
+		counts := g.held[id]
+		if counts == nil {
+			counts = make(map[int32]int32, len(t.Partitions))
+			g.held[id] = counts
+		}
 		for _, p := range t.Partitions {
-			id := processTask{m.Details.process, t.Topic, p}
-			if g.held[id] += by; g.held[id] == 0 {
-				delete(g.held, id)
+			if counts[p] += by; counts[p] == 0 {
+				delete(counts, p)
 			}
+		}
+		if len(counts) == 0 {
+			delete(g.held, id)
 		}
 	}
 }
@@ -36,7 +43,7 @@ func (g *Group) Exclusive(k task.Key) bool { return k.Role == task.Active }
 // until the other members of its process have closed the task's state.
 func (g *Group) Taken(m *member, k task.Key, p int32) bool {
 	for role := range task.Roles {
-		if as := role.Of(k.Subtopology); g.held[processTask{m.Details.process, as, p}] > 0 && !m.Assigned.Has(as, p) {
+		if as := role.Of(k.Subtopology); g.held[processKey{m.Details.process, as}][p] > 0 && !m.Assigned.Has(as, p) {
 			return true
 		}
 	}
@@ -54,7 +61,7 @@ type roles struct {
 // Convert lets the member keep a copy of a task that it will run, and gives it a copy at once in exchange for the task in
 // another role. Only of an active task must it confirm that it has stopped.
 func (r roles) Convert(assigned, revoking holding) (holding, holding) {
-	kept := map[task.Key]map[int32]int32{}
+	var kept holding
 	revoking, _ = revoking.Split(func(from task.Key, p int32) (revoke bool) {
 		for role := range task.Roles {
 			to := role.Of(from.Subtopology)
@@ -64,10 +71,7 @@ func (r roles) Convert(assigned, revoking holding) (holding, holding) {
 			if role == task.Active {
 				to = from
 			}
-			if kept[to] == nil {
-				kept[to] = map[int32]int32{}
-			}
-			kept[to][p] = 0
+			kept = append(kept, membership.HeldSince(to, []int32{p}, nil, 0))
 			return from.Role == task.Active
 		}
 		return true

@@ -73,22 +73,15 @@ func targetOf(lists ...[]targetTasks) (set task.Set) {
 
 // holdingOf is targetOf for a current assignment. Only active tasks have epochs; in old records, that of their member.
 func holdingOf(memberEpoch int32, lists ...[]currentTasks) holding {
-	all := map[task.Key]map[int32]int32{}
+	var parts holding
 	for role, list := range lists {
 		for _, t := range list {
-			epochs := map[int32]int32{}
-			for i, p := range t.Partitions {
-				switch {
-				case task.Role(role) != task.Active:
-					epochs[p] = 0
-				case len(t.AssignmentEpochs) == len(t.Partitions):
-					epochs[p] = t.AssignmentEpochs[i]
-				default:
-					epochs[p] = memberEpoch
-				}
+			epochs, otherwise := t.AssignmentEpochs, memberEpoch
+			if task.Role(role) != task.Active {
+				epochs, otherwise = nil, 0
 			}
-			all[task.Role(role).Of(t.SubtopologyId)] = epochs
+			parts = append(parts, membership.HeldSince(task.Role(role).Of(t.SubtopologyId), t.Partitions, epochs, otherwise))
 		}
 	}
-	return membership.HoldingOf(all)
+	return membership.HoldingOf(parts)
 }

@@ -30,33 +30,35 @@ type Member struct {
 // it has; b gets the other roles.
 func Sticky(subtopologies map[string]Subtopology, members []Member, standbys int) []Set {
 	var tasks, copies []job
-	for name, s := range subtopologies {
+	names := slices.Sorted(maps.Keys(subtopologies))
+	for place, name := range names {
+		s := subtopologies[name]
 		for p := range s.Tasks {
-			tasks = append(tasks, job{ID{name, p}, Active})
+			tasks = append(tasks, job{numberOf(place, p), Active})
 			for i := 0; s.Stateful && i < min(standbys, len(members)); i++ {
-				copies = append(copies, job{ID{name, p}, Standby})
+				copies = append(copies, job{numberOf(place, p), Standby})
 			}
 		}
 	}
-	a := newAssignor(members)
+	a := newAssignor(members, names)
 	a.shares = [2]share{Active: {len(tasks), len(members)}, Standby: {len(tasks) + len(copies), len(members)}}
 
 	// Keeping tasks in the order of partitions, and spreading them in the order of subtopologies, gives each member a
 	// part of each subtopology. Standbys go backwards, so that they begin with the tasks that were taken from a member.
-	byPartition := func(t, u job) int { return cmp.Or(cmp.Compare(t.Partition, u.Partition), t.Compare(u.ID)) }
+	byPartition := func(t, u job) int { return cmp.Or(cmp.Compare(t.partition(), u.partition()), byNumber(t, u)) }
 	slices.SortFunc(tasks, byPartition)
 	tasks = slices.DeleteFunc(slices.DeleteFunc(tasks, a.offerToRunner), a.offerToCopy)
-	slices.SortFunc(tasks, func(t, u job) int { return t.Compare(u.ID) })
+	slices.SortFunc(tasks, byNumber)
 	a.spread(tasks)
 
 	slices.SortFunc(copies, func(t, u job) int { return byPartition(u, t) })
 	copies = slices.DeleteFunc(copies, func(t job) bool { return a.offerToRunner(t) || a.offerToCopy(t) })
-	slices.SortFunc(copies, func(t, u job) int { return u.Compare(t.ID) })
+	slices.SortFunc(copies, func(t, u job) int { return byNumber(u, t) })
 	a.spread(copies)
 
 	sets := make([]Set, len(members))
 	for i, jobs := range a.targets {
-		sets[i] = setOf(jobs)
+		sets[i] = setOf(jobs, names)
 	}
 	return sets
 }
@@ -65,15 +67,15 @@ func Sticky(subtopologies map[string]Subtopology, members []Member, standbys int
 type assignor struct {
 	targets   [][]job
 	processOf []*process
-	processes []*process   // by id
-	runner    map[ID]int   // the member on which a task is active now
-	copies    map[ID][]int // members with state of a task: standbys first, and the most advanced first
-	shares    [2]share     // Active counts active tasks, Standby tasks in both roles
+	processes []*process       // by id
+	runner    map[number]int   // the member on which a task is active now
+	copies    map[number][]int // members with state of a task: standbys first, and the most advanced first
+	shares    [2]share         // Active counts active tasks, Standby tasks in both roles
 }
 
 type process struct {
 	members []int
-	has     map[ID]bool
+	has     map[number]bool
 }
 
 // lighter reports whether p has fewer tasks for each member than q.
@@ -92,19 +94,23 @@ func (s share) size() int {
 	return (s.tasks + s.members - 1) / s.members
 }
 
-func newAssignor(members []Member) *assignor {
-	a := &assignor{targets: make([][]job, len(members)), runner: map[ID]int{}, copies: map[ID][]int{}}
-	processes, others := map[string]*process{}, map[ID][]int{}
+func newAssignor(members []Member, names []string) *assignor {
+	a := &assignor{targets: make([][]job, len(members)), runner: map[number]int{}, copies: map[number][]int{}}
+	processes, others := map[string]*process{}, map[number][]int{}
 	for i, m := range members {
 		if processes[m.Process] == nil {
-			processes[m.Process] = &process{has: map[ID]bool{}}
+			processes[m.Process] = &process{has: map[number]bool{}}
 		}
 		p := processes[m.Process]
 		p.members = append(p.members, i)
 		a.processOf = append(a.processOf, p)
 		for _, t := range m.Tasks {
+			place, exists := slices.BinarySearch(names, t.Topic.Subtopology)
+			if !exists {
+				continue
+			}
 			for _, partition := range t.Partitions {
-				switch id := (ID{t.Topic.Subtopology, partition}); t.Topic.Role {
+				switch id := numberOf(place, partition); t.Topic.Role {
 				case Active:
 					a.runner[id] = i
 				case Standby:
@@ -113,13 +119,15 @@ func newAssignor(members []Member) *assignor {
 			}
 		}
 		for id := range m.Offsets {
-			if !slices.Contains(a.copies[id], i) {
-				others[id] = append(others[id], i)
+			place, exists := slices.BinarySearch(names, id.Subtopology)
+			if n := numberOf(place, id.Partition); exists && !slices.Contains(a.copies[n], i) {
+				others[n] = append(others[n], i)
 			}
 		}
 	}
-	for _, holders := range []map[ID][]int{a.copies, others} {
-		for id, list := range holders {
+	for _, holders := range []map[number][]int{a.copies, others} {
+		for n, list := range holders {
+			id := ID{names[n.subtopology()], n.partition()}
 			slices.SortStableFunc(list, func(i, j int) int { return cmp.Compare(members[j].Offsets[id], members[i].Offsets[id]) })
 		}
 	}
@@ -134,7 +142,7 @@ func newAssignor(members []Member) *assignor {
 
 func (a *assignor) give(t job, member int) {
 	a.targets[member] = append(a.targets[member], t)
-	a.processOf[member].has[t.ID] = true
+	a.processOf[member].has[t.number] = true
 	for i, s := range a.shares {
 		if n := len(a.targets[member]); n == s.size() {
 			a.shares[i] = share{s.tasks - n, s.members - 1}
@@ -144,7 +152,7 @@ func (a *assignor) give(t job, member int) {
 
 // offer gives a task to a member that has room for it, and reports whether it did.
 func (a *assignor) offer(t job, member int) bool {
-	if a.processOf[member].has[t.ID] || len(a.targets[member]) >= a.shares[t.role].size() {
+	if a.processOf[member].has[t.number] || len(a.targets[member]) >= a.shares[t.role].size() {
 		return false
 	}
 	a.give(t, member)
@@ -153,7 +161,7 @@ func (a *assignor) offer(t job, member int) bool {
 
 // offerToRunner offers a task to the member on which it is active now.
 func (a *assignor) offerToRunner(t job) bool {
-	member, ok := a.runner[t.ID]
+	member, ok := a.runner[t.number]
 	return ok && a.offer(t, member)
 }
 
@@ -161,8 +169,8 @@ func (a *assignor) offerToRunner(t job) bool {
 // and its process have less to do.
 func (a *assignor) offerToCopy(t job) bool {
 	best := -1
-	for _, m := range a.copies[t.ID] {
-		if p := a.processOf[m]; !p.has[t.ID] && (best < 0 || p.lighter(a.processOf[best]) && a.byLoad(m, best) < 0) {
+	for _, m := range a.copies[t.number] {
+		if p := a.processOf[m]; !p.has[t.number] && (best < 0 || p.lighter(a.processOf[best]) && a.byLoad(m, best) < 0) {
 			best = m
 		}
 	}
@@ -181,7 +189,7 @@ func (a *assignor) spread(tasks []job) {
 		var tried []*process
 		for queue.Len() > 0 {
 			p := heap.Pop(queue).(*process)
-			if tried = append(tried, p); !p.has[t.ID] {
+			if tried = append(tried, p); !p.has[t.number] {
 				a.give(t, slices.MinFunc(p.members, a.byLoad))
 				break
 			}

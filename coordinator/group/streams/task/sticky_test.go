@@ -28,7 +28,7 @@ func TestEveryTaskIsActiveOnceAndHasStandbysInOtherProcesses(t *testing.T) {
 	var members []Member
 	for range 300 {
 		members = append(members[min(len(members), rng.IntN(3)):], Member{Process: fmt.Sprint(rng.IntN(6))})
-		standbys, processes, copies, places := rng.IntN(3), map[string]bool{}, map[job]int{}, map[string]bool{}
+		standbys, processes, copies, places := rng.IntN(3), map[string]bool{}, map[taskInRole]int{}, map[string]bool{}
 		for i, set := range Sticky(subtopologies, members, standbys) {
 			members[i].Tasks, processes[members[i].Process] = set, true
 			active := 0
@@ -38,7 +38,7 @@ func TestEveryTaskIsActiveOnceAndHasStandbysInOtherProcesses(t *testing.T) {
 					place := fmt.Sprint(members[i].Process, id)
 					require.False(t, places[place], place)
 					places[place] = true
-					if copies[job{id, e.Topic.Role}]++; e.Topic.Role == Active {
+					if copies[taskInRole{id, e.Topic.Role}]++; e.Topic.Role == Active {
 						active++
 					}
 				}
@@ -51,8 +51,13 @@ func TestEveryTaskIsActiveOnceAndHasStandbysInOtherProcesses(t *testing.T) {
 				want = min(standbys, len(processes)-1)
 			}
 			for p := range s.Tasks {
-				require.Equal(t, []int{1, want}, []int{copies[job{ID{name, p}, Active}], copies[job{ID{name, p}, Standby}]})
+				require.Equal(t, []int{1, want}, []int{copies[taskInRole{ID{name, p}, Active}], copies[taskInRole{ID{name, p}, Standby}]})
 			}
 		}
 	}
+}
+
+type taskInRole struct {
+	ID
+	role Role
 }

@@ -46,19 +46,33 @@ func (k Key) Compare(other Key) int {
 // Set is the tasks of a member in all roles, sorted.
 type Set = assign.Set[Key]
 
+// number is an ID whose subtopology is replaced by its place among the sorted ids. Numbers have the order of their IDs, and are
+// much faster to sort and to look up (BenchmarkAHundredThousandTasks in package group).
+type number int64
+
+func numberOf(subtopology int, partition int32) number {
+	return number(subtopology)<<32 | number(uint32(partition))
+}
+
+func (n number) subtopology() int { return int(n >> 32) }
+func (n number) partition() int32 { return int32(n) }
+
 // job is a task in one role.
 type job struct {
-	ID
+	number
 	role Role
 }
 
-func setOf(jobs []job) (s Set) {
-	slices.SortFunc(jobs, func(a, b job) int { return cmp.Or(cmp.Compare(a.role, b.role), a.Compare(b.ID)) })
+func byNumber(t, u job) int { return cmp.Compare(t.number, u.number) }
+
+// setOf returns jobs as a Set, given the sorted ids of the subtopologies.
+func setOf(jobs []job, names []string) (s Set) {
+	slices.SortFunc(jobs, func(a, b job) int { return cmp.Or(cmp.Compare(a.role, b.role), byNumber(a, b)) })
 	for _, j := range jobs {
-		if key := j.role.Of(j.Subtopology); len(s) == 0 || s[len(s)-1].Topic != key {
+		if key := j.role.Of(names[j.subtopology()]); len(s) == 0 || s[len(s)-1].Topic != key {
 			s = append(s, assign.Entry[Key]{Topic: key})
 		}
-		s[len(s)-1].Partitions = append(s[len(s)-1].Partitions, j.Partition)
+		s[len(s)-1].Partitions = append(s[len(s)-1].Partitions, j.partition())
 	}
 	return s
 }
