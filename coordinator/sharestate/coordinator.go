@@ -123,7 +123,7 @@ func (c *Coordinator) Do(ctx context.Context, op *Operation, group string, parti
 	}
 }
 
-// committed and refused are the answers of a shard, which replies with responses only. Neither is ever encoded.
+// committed and refused carry an outcome from a shard to Do. A shard can only return a kmsg.Response, so they embed one, which is nil.
 type (
 	committed struct{ kmsg.Response }
 	refused   struct {

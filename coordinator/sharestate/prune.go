@@ -45,7 +45,7 @@ func (s *state) forgetDeleted(coordinator.Turn) coordinator.Result {
 	return r
 }
 
-// snapshotCold writes the snapshots of at least some age again. It writes nothing once all have been written again, so
+// snapshotCold writes those snapshots again that have reached an age. It writes nothing once all have been written again, so
 // the log of idle groups does not grow.
 func (s *state) snapshotCold(t coordinator.Turn, age time.Duration) coordinator.Result {
 	r, now := coordinator.Result{Split: true}, clock.Millis(t.Now)

@@ -14,7 +14,7 @@ const noOffset = -1
 
 // state is what one partition of __share_group_state holds; it is a coordinator.Machine.
 type state struct {
-	image              func() *metadata.Image // the newest, which NewImage gets a moment later
+	image              func() *metadata.Image // returns the newest image, which may be ahead of the last call of NewImage
 	updatesPerSnapshot int32
 
 	partitions map[Key]*stored

@@ -114,7 +114,7 @@ func (g *Group) supportsClassic(kind string, protocols []kmsg.JoinGroupRequestPr
 	})
 }
 
-// classicMemberOf is the classic member that a request names.
+// classicMemberOf returns the classic member that a request names.
 func (g *Group) classicMemberOf(id string, instance *string, generation int32) (*Member, error) {
 	m := g.Members[id]
 	if instance != nil {
@@ -190,7 +190,7 @@ func (g *Group) ClassicHeartbeat(t coordinator.Turn, req *kmsg.HeartbeatRequest)
 	return d.Result(t.Token, resp)
 }
 
-// ClassicLeave answers a LeaveGroup to a consumer group; an administrator may take out any member with it.
+// ClassicLeave answers a LeaveGroup to a consumer group; an administrator may remove any member with it.
 func (g *Group) ClassicLeave(d *membership.Decision, list []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveGroupResponseMember, error) {
 	answers := make([]kmsg.LeaveGroupResponseMember, len(list))
 	var gone []*Member

@@ -34,7 +34,7 @@ type Group struct {
 	Classics  int            // members of the classic protocol
 	Protocols map[string]int // classic protocols → members that support them
 
-	// Soft.
+	// Soft state: in memory only.
 	Resolution     *resolution          // of the regular expressions, due or begun; nil = none
 	failedAt       int64                // milliseconds when a resolution could not be written; 0 = never
 	joinBy, syncBy map[string]time.Time // when classic members must have joined again, or synced

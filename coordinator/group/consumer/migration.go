@@ -75,7 +75,7 @@ func (g *Group) downgrades(leaving []*Member) bool {
 	return classics == stay && stay > 0 && g.migrates("downgrade") && stay <= int(config.GroupMaxSize.Get(g.Partition.View))
 }
 
-// downgradesFor says the same of a static member of the consumer protocol that a classic one replaces.
+// downgradesFor reports whether only classic members remain when a classic one replaces this static member.
 func (g *Group) downgradesFor(replaced *Member) bool {
 	return replaced != nil && replaced.Details.Classic == nil && g.Classics == len(g.Members)-1 &&
 		g.migrates("downgrade") && len(g.Members) <= int(config.GroupMaxSize.Get(g.Partition.View))

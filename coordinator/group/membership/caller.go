@@ -23,7 +23,7 @@ type Caller struct {
 	Grow func(bytes int) bool
 }
 
-// Fits reserves memory for a part of the answer.
+// Fits reserves memory for a part of the answer, and reports whether there was enough.
 func (c Caller) Fits(part any) bool { return c.Grow == nil || c.Grow(protocol.MemoryOf(part)) }
 
 // refusal is an error code with a message for the client; "" leaves the message out.

@@ -13,7 +13,7 @@ import (
 type Spec[D any] struct {
 	Kind    Kind
 	Units   string // what members are assigned, in error messages: "partitions", "tasks"
-	Details D      // of a member before its first record
+	Details D      // the defaults of a new member
 
 	SessionTimeout, HeartbeatInterval, AssignmentInterval config.Key[time.Duration] // keys of a group
 	MaxSize                                               config.Key[int32]         // key of the broker
@@ -76,7 +76,7 @@ type Core[K Key[K], D Details[D]] struct {
 	Owners    map[Unit[K]]int32 // partitions that a member has or is revoking → its epoch
 	index     TopicIndex
 
-	// Soft.
+	// Soft state: in memory only.
 	refresh   refresh
 	Deadlines map[string]revocation // by member id
 }
@@ -139,7 +139,7 @@ func (g *Core[K, D]) Config() config.View {
 	return config.GroupView(g.Partition.View, g.Partition.Image.Configs.Group(g.id))
 }
 
-// MemberOrNew returns the member with an id, or one before its first record.
+// MemberOrNew returns the member with an id, or a new one with default values, which it does not add to the group.
 func (g *Core[K, D]) MemberOrNew(id string) *Member[K, D] {
 	if m := g.Members[id]; m != nil {
 		return m

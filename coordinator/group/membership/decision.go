@@ -36,10 +36,11 @@ func (d *Decision) Start(timer uint8, member string, at time.Time) {
 
 func (d *Decision) Stop(timer uint8, member string) { d.Start(timer, member, time.Time{}) }
 
-// And adds a result, which follows everything else.
+// And adds a result, which is carried out after the other changes.
 func (d *Decision) And(r coordinator.Result) { d.more = d.more.And(r) }
 
-// Soft changes soft state of the group once the records are replayed, if the partition has a G with its id then.
+// Soft adds a change to state that is in memory only. It is made after the records are written and replayed, and not at all if
+// the log refuses them or the group is not of type G by then.
 func Soft[G any](d *Decision, change func(G)) {
 	d.soft = append(d.soft, func(have Group) {
 		if g, ok := have.(G); ok {

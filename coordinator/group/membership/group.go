@@ -32,7 +32,7 @@ type Group interface {
 	// true for every topic if the subscription is not known.
 	SubscribedTo(topic string) bool
 
-	// CheckCommit, CheckFetch and CheckDelete say whether offsets may be committed, read and deleted by the sender.
+	// CheckCommit, CheckFetch and CheckOffsetDelete say whether offsets may be committed, read and deleted by the sender.
 	CheckCommit(c OffsetSender) error
 	CheckFetch(memberID *string, memberEpoch int32) error
 	CheckOffsetDelete() error
@@ -74,7 +74,7 @@ type OffsetSender struct {
 	Transactional bool
 }
 
-// Claim is what a member reads for a group of consumers.
+// Claim is the topics and partitions that a member reads, in the same form for all kinds of group.
 type Claim struct {
 	Member     string
 	Epoch      int32                     // of the member, or the generation of a classic group

@@ -27,7 +27,7 @@ const (
 	EpochLeaveStatic = -2
 )
 
-// StateOf is the state of a number; one that this release does not know is Unknown.
+// StateOf returns the state that a number in a record stands for; one that this release does not know is Unknown.
 func StateOf(n int8) MemberState {
 	switch s := MemberState(n); s {
 	case Stable, Unrevoked, Unreleased:

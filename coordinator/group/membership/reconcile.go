@@ -99,7 +99,7 @@ func (g *Core[K, D]) shrink(m *Member[K, D], r *Step[K]) *Member[K, D] {
 	switch {
 	case len(gone) > 0:
 	case r.SubscribesNothing && len(m.Revoking) == 0:
-		return m.moved(m.Epoch, m.State, assigned, nil) // Kafka takes the step without having anything to do
+		return m.moved(m.Epoch, m.State, assigned, nil) // as in Kafka, only the previous epoch changes
 	default:
 		return m
 	}

@@ -12,7 +12,7 @@ func (g *Core[K, D]) RenewSession(d *Decision, member string) {
 	d.Start(TimerSession, member, d.Now.Add(g.spec.SessionTimeout.Get(g.Config())))
 }
 
-// revocation is the time by which a member must have left an epoch.
+// revocation is the deadline of a member that was told to revoke partitions, and its epoch at that time.
 type revocation struct {
 	at    time.Time
 	epoch int32

@@ -23,7 +23,7 @@ func (s Subscriptions) Add(topic string, names, indirect int) {
 	}
 }
 
-// Mixed reports whether some topic is not named by all of so many members.
+// Mixed reports whether members have different subscriptions, given how many there are.
 func (s Subscriptions) Mixed(members int) bool {
 	for _, c := range s {
 		if c.Names != members {
@@ -38,8 +38,8 @@ type TopicIndex map[string]map[string]*refresh
 
 // refresh says when a group checks the metadata of its topics again.
 type refresh struct {
-	at    int64 // milliseconds
-	epoch int32 // ... or at once if the group epoch is below this: the record of the last check was not written
+	at    int64 // from this time on, in milliseconds
+	epoch int32 // or at once if the group epoch is below this: the record of the last check was not written
 }
 
 // MetadataStale reports whether the subscribed topics may have changed since MetadataChecked.

@@ -52,7 +52,7 @@ func (g *Group) assignable(topics ...protocol.UUID) (units []unit) {
 // seat is a member while its target assignment is computed.
 type seat struct{ previous, target assign.Assignment }
 
-// had returns the places in a sorted list of those partitions that are in the previous assignment.
+// had returns the indexes, in a sorted list, of the partitions that the member had in the previous assignment.
 func (s *seat) had(units []unit) (places []int) {
 	first, _ := slices.BinarySearchFunc(s.previous, units[0].Topic, func(t assign.TopicPartitions, id protocol.UUID) int { return t.Topic.Compare(id) })
 	for _, t := range s.previous[first:] {
@@ -90,7 +90,7 @@ func spread(units []unit, seats []*seat) {
 	readers := (len(seats) + len(units) - 1) / len(units)
 	least, extras := readers*len(units)/len(seats), readers*len(units)%len(seats) // so many members get one more than the least
 	wanted := slices.Repeat([]int{readers}, len(units))                           // readers that each partition still lacks
-	has := make([][]int, len(seats))                                              // places in units
+	has := make([][]int, len(seats))                                              // indexes in units
 	give := func(seat, place int) {
 		has[seat] = append(has[seat], place)
 		wanted[place]--

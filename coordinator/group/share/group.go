@@ -16,8 +16,8 @@ type Group struct {
 	membership.Core[protocol.UUID, details]
 	ledger ledger // rebuilt from records
 
-	// Soft.
-	settled bool      // every subscribed partition was initialized and assigned at the last look
+	// Soft state: in memory only.
+	settled bool      // every subscribed partition was initialized and assigned when review last checked
 	askedAt time.Time // when the last initialization was requested
 	retryAt time.Time // from when the same partitions may be requested again
 }

@@ -7,7 +7,7 @@
 //	heartbeat.go    the member, the topology and the group epoch; the answer
 //	topology/       the tasks and internal topics of a topology
 //	target.go       the target assignment, and when it is delayed; task/ has the assignor
-//	reconcile.go    what roles and processes add to a member's way to its target
+//	reconcile.go    when a member must wait for a task, and how a task changes its role
 //	endpoints.go    which host has which partitions, for interactive queries
 //	description.go  the processors of a topology, which a member sends when it is asked to
 //

@@ -19,7 +19,7 @@ func (b *beat) tellEndpoints(moved bool) {
 		epoch++
 		b.keep(func() { b.g.endpointEpoch = epoch })
 	}
-	if b.p.Group(b.g.ID()) != nil { // else it is not kept
+	if b.p.Group(b.g.ID()) != nil { // a new group starts at 0, see keep
 		b.resp.EndpointInformationEpoch = epoch
 	}
 	if epoch == b.req.EndpointInformationEpoch {

@@ -20,7 +20,7 @@ type Group struct {
 	stored   record.StreamsGroupMetadataValue // the newest record of the group epoch
 	held     map[processKey]map[int32]int32   // by partition: how many members have the task or are revoking it
 
-	// Soft.
+	// Soft state: in memory only.
 	configured    *topology.Configured // with the topics of MetadataHash; nil until a heartbeat has done that
 	delayedUntil  time.Time            // the end of the initial delay; zero when there is none
 	shutdownBy    string               // the member that has asked all to shut down

@@ -84,7 +84,8 @@ func (b *beat) tell(status int8, format string, args ...any) {
 	b.resp.Status = append(b.resp.Status, kmsg.StreamsGroupHeartbeatResponseStatus{StatusCode: status, StatusDetail: fmt.Sprintf(format, args...)})
 }
 
-// keep changes soft state once the records are written. As in Apache Kafka, that of the heartbeat which creates a group is lost.
+// keep makes a change to the soft state of b.g once the records are written. If this heartbeat creates the group, the change is
+// lost, as in Apache Kafka: replay makes the group that stays.
 func (b *beat) keep(change func()) { membership.Soft(b.Decision, func(*Group) { change() }) }
 
 // findGroup finds the group. A join creates it, also in the place of an empty classic group, whose offsets stay.
@@ -111,7 +112,7 @@ func (b *beat) findGroup() (err error) {
 	return nil
 }
 
-// leave removes the member. Its wish to shut the application down counts even if it has been fenced before.
+// leave removes the member. Its request to shut the application down counts even if it has been fenced before.
 func (b *beat) leave() error {
 	if b.req.ShutdownApplication && !b.g.Empty() {
 		b.g.shutdownBy = cmp.Or(b.g.shutdownBy, b.req.MemberID)

@@ -40,7 +40,7 @@ func (b *beat) readProgress() (err error) {
 	return err
 }
 
-// taskOffsets returns the offsets of a request by task, or those from before if it has none. There are at most room more than before.
+// taskOffsets returns the offsets of a request by task, or the earlier ones if it has none. room limits how much their number grows.
 func (b *beat) taskOffsets(list []kmsg.TaskOffset, before map[task.ID]int64, room int) (map[task.ID]int64, error) {
 	if list == nil {
 		return before, nil

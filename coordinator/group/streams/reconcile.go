@@ -58,8 +58,9 @@ type roles struct {
 	target task.Set
 }
 
-// Convert lets the member keep a copy of a task that it will run, and gives it a copy at once in exchange for the task in
-// another role. Only of an active task must it confirm that it has stopped.
+// Convert handles the tasks that the target gives to the same member in another role. A standby or warm-up task that is to
+// become active stays until then. A task that is to become a standby or warm-up does so at once; if it was active, the member
+// must still confirm that it has stopped running it.
 func (r roles) Convert(assigned, revoking holding) (holding, holding) {
 	var kept holding
 	revoking, _ = revoking.Split(func(from task.Key, p int32) (revoke bool) {
@@ -79,7 +80,7 @@ func (r roles) Convert(assigned, revoking holding) (holding, holding) {
 	return assigned.Merge(membership.HoldingOf(kept)), revoking
 }
 
-// Outdated reports whether a copy ends because the member now gets the active task.
+// Outdated reports whether a standby or warm-up task ends because the member now gets the active task.
 func (roles) Outdated(k task.Key, p int32, granted holding) bool {
 	return granted.Has(task.Active.Of(k.Subtopology), p)
 }

@@ -63,7 +63,7 @@ func Sticky(subtopologies map[string]Subtopology, members []Member, standbys int
 	return sets
 }
 
-// assignor is an assignment in the making. Members are known by their index.
+// assignor has the state of Sticky while it runs. Members are known by their index.
 type assignor struct {
 	targets   [][]job
 	processOf []*process
