@@ -33,15 +33,17 @@ type fetcher struct {
 	sent    int     // number of the last request
 	flights [2]int  // number of the request in flight on each client, 0 = none
 	pause   backoff // of the whole fetcher
+
+	peeking  bool      // a peek is in flight
+	nextPeek time.Time // none is sent before
 }
 
 // part is a partition that this fetcher copies.
 type part struct {
 	p *replica.Partition
 	backoff
-	since  time.Time // when the fetcher got it
-	waits  bool      // for its back-off, its reset, disk space or the throttle; the leader is not asked meanwhile
-	inSync bool      // it had all up to the leader's high watermark: it is not throttled
+	waits  bool // for its back-off, its reset, disk space or the throttle; the leader is not asked meanwhile
+	inSync bool // it had all up to the leader's high watermark: it is not throttled
 }
 
 // backoff is a pause that grows with each failure.
@@ -90,7 +92,7 @@ func (f *fetcher) takeChanges() {
 			}
 			continue
 		}
-		f.parts[k] = &part{p: p, since: f.m.o.Clock.Now()}
+		f.parts[k] = &part{p: p}
 		f.changed[k] = f.parts[k]
 	}
 }
@@ -113,20 +115,6 @@ func (f *fetcher) holdBack(now time.Time) {
 		}
 		x.waits, x.until = true, until
 		f.changed[k] = x
-	}
-}
-
-// stayOutFor is how long a replica without disk space does not fetch. If its leader gets a record meanwhile, it cannot catch up afterwards
-// either. It must fetch in the end, to learn which of its records it may delete.
-const stayOutFor = time.Minute
-
-// stayOut lets replicas without disk space wait, because a fetch at the leader's log end would bring them into the ISR.
-func (f *fetcher) stayOut(now time.Time) {
-	for _, x := range f.changed {
-		if !x.waitsAt(now) && now.Sub(x.since) < stayOutFor && x.p.WouldStallISR() {
-			x.failed(now, f.m.o.Backoff)
-			x.waits = true
-		}
 	}
 }
 

@@ -81,12 +81,14 @@ func TestAFullFollowerStaysOutOfTheISR(t *testing.T) {
 		"may use the reserve":  {"__consumer_offsets", 1e6, []int32{2, 3}, true},
 	} {
 		f := newFetcher(New(Options{Net: memnet.New(), Clock: clock.Machine, Log: zerolog.Nop(), Backoff: time.Second}), fetcherKey{leader: 2})
-		x := &part{p: followerOn(t, diskWith{vfs.NewMem(), c.free}, c.topic, c.isr), since: time.Now()}
-		f.changed[partitionKey{}] = x
-		for _, after := range []time.Duration{0, stayOutFor / 2, stayOutFor} {
-			f.stayOut(x.since.Add(after))
-			f.endPauses(x.since.Add(after))
-			require.Equal(t, c.fetches || after == stayOutFor, f.hasNews(), "%s, after %v", name, after)
+		f.changed[partitionKey{}] = &part{p: followerOn(t, diskWith{vfs.NewMem(), c.free}, c.topic, c.isr)}
+		for _, after := range []time.Duration{0, time.Minute, time.Hour} {
+			now := time.Now().Add(after)
+			f.stayOut(now)
+			f.endPauses(now)
+			require.Equal(t, c.fetches, f.hasNews(), "%s, after %v", name, after)
+			require.Equal(t, c.fetches, f.duePeek(now) == nil, "%s, after %v", name, after)
+			f.peeked(&peek{response: response{err: kerr.BrokerNotAvailable}})
 		}
 	}
 }
