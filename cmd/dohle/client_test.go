@@ -72,7 +72,7 @@ func TestShareGroupsAreDescribedResetAndDeleted(t *testing.T) {
 	beat(-1)
 	require.Empty(t, groups("reset", "work", "-t", "orders", "--to", "1"))
 	beat(0)
-	require.Equal(t, "work (share, Stable, lag 2) TOPIC PARTITION COMMITTED END LAG MEMBER orders 0 1 3 2 one,two", groups("describe", "work"))
+	require.Equal(t, "work (share, Stable, lag 2) TOPIC PARTITION START END LAG MEMBER orders 0 1 3 2 one,two", groups("describe", "work"))
 	beat(-1)
 	require.Empty(t, groups("delete", "work"))
 	require.NotContains(t, groups("list"), "work")
@@ -94,6 +94,17 @@ func TestStreamsGroupsAreDescribed(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 	_, out, errs := said(t, "groups", "describe", "billing", "-b", b.Bootstrap())
 	require.Equal(t, "billing (streams, Stable, lag 0) TOPIC PARTITION COMMITTED END LAG MEMBER orders 0 - 0 0 a-member", strings.Join(strings.Fields(out+errs), " "))
+
+	for source, reason := range map[string]string{"nothing": "Source topics are missing: nothing\n", "orders": "can't be created: counts=0, orders=1\n"} {
+		s := &join.Topology.Subtopologies[0]
+		join.Group, s.SourceTopics, s.StateChangelogTopics = source, []string{source}, []kmsg.TopicInfo{{Topic: "counts", ReplicationFactor: 3}}
+		require.Eventually(t, func() bool {
+			resp, err := join.RequestWith(t.Context(), client.SeedBrokers()[0])
+			return err == nil && resp.ErrorCode == 0
+		}, time.Minute, time.Millisecond)
+		_, out, errs = said(t, "groups", "describe", source, "-b", b.Bootstrap())
+		require.Contains(t, out+errs, reason)
+	}
 }
 
 func TestTheTopicDecidesHowLargeRecordsAre(t *testing.T) {

@@ -29,6 +29,7 @@ type group struct {
 	Name    string         `json:"group"`
 	Type    string         `json:"type"` // classic, consumer, ...
 	State   string         `json:"state"`
+	Reason  string         `json:"reason,omitempty"` // why a streams group is not ready
 	Lag     *int64         `json:"lag,omitempty"`
 	Members []member       `json:"members,omitempty"`
 	Offsets []groupOffsets `json:"offsets,omitempty"`
@@ -46,7 +47,7 @@ type member struct {
 type groupOffsets struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Committed *int64 `json:"committed"` // nil: nothing yet
+	Committed *int64 `json:"committed"` // nil: nothing yet; of a share group: its start offset
 	End       int64  `json:"end_offset"`
 	Lag       int64  `json:"lag"`
 	Member    string `json:"member,omitempty"` // who reads it; in a share group several, with commas
@@ -110,7 +111,12 @@ func (c describeGroups) Run(term Terminal) error {
 			return refused("group", name, kerr.GroupIDNotFound, "")
 		}
 		g := group{Name: name, Type: l.GroupType, State: l.State}
-		if g.Members, err = members(term.Ctx, cl, l); err != nil {
+		if g.Type == "streams" {
+			err = g.describeStreams(term.Ctx, cl, l.Coordinator)
+		} else {
+			g.Members, err = members(term.Ctx, cl, l)
+		}
+		if err != nil {
 			return refused("group", name, err, "")
 		}
 		if err := g.measure(term.Ctx, kadm.NewClient(cl)); err != nil {
@@ -126,7 +132,14 @@ func (c describeGroups) Run(term Terminal) error {
 			fmt.Fprintln(term.Out)
 		}
 		fmt.Fprintf(term.Out, "%s (%s, %s, lag %d)\n", g.Name, g.Type, g.State, *g.Lag)
-		lines := []string{"  TOPIC\tPARTITION\tCOMMITTED\tEND\tLAG\tMEMBER"}
+		if g.Reason != "" {
+			fmt.Fprintln(term.Out, " ", g.Reason)
+		}
+		position := "COMMITTED"
+		if g.Type == "share" {
+			position = "START"
+		}
+		lines := []string{"  TOPIC\tPARTITION\t" + position + "\tEND\tLAG\tMEMBER"}
 		for _, o := range g.Offsets {
 			committed := "-"
 			if o.Committed != nil {
@@ -145,8 +158,6 @@ func (c describeGroups) Run(term Terminal) error {
 func members(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (list []member, err error) {
 	adm := kadm.NewClient(cl)
 	switch g.GroupType {
-	case "streams":
-		return streamsMembers(ctx, cl, g)
 	case "share":
 		described, err := adm.DescribeShareGroups(ctx, g.Group)
 		for _, m := range described[g.Group].Members {
@@ -173,11 +184,11 @@ func members(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (list []me
 	return list, errors.Join(err, described[g.Group].Err)
 }
 
-// streamsMembers returns the members of a streams group, with the partitions that their active tasks read.
-func streamsMembers(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (list []member, err error) {
-	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{g.Group}}).RequestWith(ctx, cl.Broker(int(g.Coordinator)))
+// describeStreams finds the members of a streams group, with the partitions that their active tasks read, and why it is not ready.
+func (g *group) describeStreams(ctx context.Context, cl *kgo.Client, coordinator int32) error {
+	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{g.Name}}).RequestWith(ctx, cl.Broker(int(coordinator)))
 	if err != nil || len(resp.Groups) == 0 {
-		return nil, err
+		return err
 	}
 	d := resp.Groups[0]
 	for _, m := range d.Members {
@@ -185,9 +196,14 @@ func streamsMembers(ctx context.Context, cl *kgo.Client, g kadm.ListedGroup) (li
 		for _, tp := range topology.ReadBy(d.Topology, m.Assignment.ActiveTasks) {
 			assigned.Add(tp.Topic, tp.Partition)
 		}
-		list = append(list, member{m.MemberID, m.ClientID, m.ClientHost, assigned})
+		g.Members = append(g.Members, member{m.MemberID, m.ClientID, m.ClientHost, assigned})
 	}
-	return list, kerr.ErrorForCode(d.ErrorCode)
+	if g.State != "NotReady" || d.Topology == nil {
+		return kerr.ErrorForCode(d.ErrorCode)
+	}
+	topics, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx)
+	g.Reason = topology.WhyNotReady(d.Topology, func(topic string) int { return len(topics[topic].Partitions) })
+	return err
 }
 
 // committed returns the committed offsets of the group. For a share group those are its start offsets, and shared has its lags.

@@ -2,7 +2,9 @@ package topology
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -68,4 +70,20 @@ func ReadBy(t *kmsg.StreamsGroupDescribeResponseGroupTopology, tasks []kmsg.Task
 		}
 	}
 	return list
+}
+
+// WhyNotReady tells a person what a described topology waits for. A description does not say which topics are joined, so only
+// missing source topics are a certain reason. partitions returns 0 for a topic that does not exist.
+func WhyNotReady(t *kmsg.StreamsGroupDescribeResponseGroupTopology, partitions func(topic string) int) string {
+	var sources, all []string
+	for _, s := range t.Subtopologies {
+		sources = append(sources, s.SourceTopics...)
+		for _, topic := range slices.Concat(s.SourceTopics, Names(s.RepartitionSourceTopics), Names(s.StateChangelogTopics)) {
+			all = append(all, fmt.Sprint(topic, "=", partitions(topic)))
+		}
+	}
+	if missing := slices.DeleteFunc(sources, func(topic string) bool { return partitions(topic) > 0 }); len(missing) > 0 {
+		return "Source topics are missing: " + strings.Join(distinct(missing), ", ")
+	}
+	return "Numbers of partitions don't fit together, or internal topics (those with 0) can't be created: " + strings.Join(distinct(all), ", ")
 }
