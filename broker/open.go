@@ -129,6 +129,7 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 		Cleaner:                  b.cleanerConfig,
 		CacheWindow:              cacheWindow(),
 		Loaders:                  max(4, int(config.NumRecoveryThreadsPerDataDir.Get(b.cfg))*len(b.cfg.LogDirs())),
+		Closers:                  func() int { return int(config.NumRecoveryThreadsPerDataDir.Get(b.dynamicConfig())) },
 		Reserve:                  func() int64 { return config.DohleDiskReserveBytes.Get(b.dynamicConfig()) },
 		RetentionCheckInterval:   config.LogRetentionCheckIntervalMs.Get(b.cfg),
 		ProducerExpiration:       func() time.Duration { return config.ProducerIDExpirationMs.Get(b.dynamicConfig()) },

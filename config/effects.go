@@ -95,7 +95,7 @@ var effects = map[string]string{
 	"LogDir":                                   "Directory for the logs of partitions while log.dirs is not set.",
 	"CordonedLogDirs":                          "Directories that get no new partitions.",
 	"NumReplicaAlterLogDirsThreads":            "Replicas that move between log directories at a time; null is one for each directory.",
-	"NumRecoveryThreadsPerDataDir":             "Logs of one directory that are loaded at a time when the broker starts, at least four over all.",
+	"NumRecoveryThreadsPerDataDir":             "Logs of one directory that are loaded at a time at a start (by the value in the file, at least four), and flushed at a time at a stop (on Linux, twelve or more are flushed together).",
 	"LogRetentionCheckIntervalMs":              "Time between looks for segments that are past retention.",
 	"LogInitialTaskDelayMs":                    "Pause after the start before background work on logs.",
 	"LogFlushSchedulerIntervalMs":              "Time between looks for logs that are due for an fsync.",

@@ -45,11 +45,12 @@ func (s *Store) flushAll(logs []*Log, closing bool) (errs []error) {
 			}
 			continue
 		}
-		for _, l := range logs {
-			if err := l.flushAnyway(closing); err != nil {
-				errs = append(errs, err)
-			}
+		workers, results := 1, make([]error, len(logs))
+		if closing && s.o.Closers != nil {
+			workers = s.o.Closers()
 		}
+		parallel(workers, len(logs), func(i int) { results[i] = logs[i].flushAnyway(closing) })
+		errs = append(errs, slices.DeleteFunc(results, func(err error) bool { return err == nil })...)
 	}
 	return errs
 }

@@ -44,6 +44,7 @@ type Options struct {
 	CacheWindow              int64                // bytes behind each log's end that stay in the page cache, default 1 GiB, of a follower's copy 32 MiB at most; negative: nothing is dropped
 	MaxOpenFiles             int                  // default 4096
 	Loaders                  int                  // logs loaded at once; default 4
+	Closers                  func() int           // logs of a directory that Close flushes at once, unless it flushes the whole file system; nil: 1
 
 	// Reserve is the free space, in bytes, that records of clients cannot take, at most a fiftieth of the file system; see Log.Admit.
 	// It is called now and then. nil: they may take all.
