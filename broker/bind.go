@@ -21,6 +21,7 @@ type bound struct {
 	listeners []config.Listener // as configured, ports replaced by what was bound; clients' first
 	controls  map[string]bool   // names of controller listeners
 	servers   []*server.Server
+	unused    map[config.Listener]*server.Protection // of client listeners, until protectAnew
 }
 
 // bind binds all listeners. That comes before everything else, so that a port in use is reported at once, and because
@@ -28,7 +29,7 @@ type bound struct {
 func (b *Broker) bind(budget *server.Budget) error {
 	b.handlers = &api.Handlers{}
 	b.dispatcher = api.NewDispatcher(api.Table, b.handlers)
-	b.bound.controls = map[string]bool{}
+	b.bound.controls, b.bound.unused = map[string]bool{}, map[config.Listener]*server.Protection{}
 	listen := func(list []config.Listener, controller bool) (*server.Server, error) {
 		o := server.Options{Net: b.o.Net, Clock: b.o.Clocks.Real, Log: b.logs.Of(loggers.Server, nil), RequestLog: b.logs.Of(loggers.Requests, nil),
 			Dispatcher: b.dispatcher, Budget: budget, Requests: &b.requests,
@@ -59,7 +60,9 @@ func (b *Broker) bind(budget *server.Budget) error {
 			if err != nil {
 				return nil, err
 			}
-			bound.Controller = controller
+			if bound.Controller = controller; !controller && bound.Protection != nil {
+				b.bound.unused[l] = bound.Protection
+			}
 			o.Listeners = append(o.Listeners, bound)
 		}
 		if b.authorizer != nil {
@@ -100,7 +103,7 @@ func (b *Broker) bind(budget *server.Budget) error {
 }
 
 // protected returns what a server has to know of a listener.
-func (b *Broker) protected(cfg *config.File, l config.Listener) (server.Listener, error) {
+func (b *Broker) protected(cfg config.View, l config.Listener) (server.Listener, error) {
 	protection, err := b.protection(cfg, l)
 	return server.Listener{Name: l.Name, Host: l.Host, Port: l.Port, Protection: protection}, err
 }

@@ -189,7 +189,7 @@ func (b *Broker) openPeers() error {
 	client := func(c *peer.Credentials, answer time.Duration) *peer.Client {
 		return peer.New(peer.Options{RequestTimeout: answer, DialTimeout: config.SocketConnectionSetupTimeoutMs.Get(b.cfg), Net: b.o.Net, Clock: b.o.Clocks.Real, Log: b.logs.Of(loggers.Peer, nil), ClientID: fmt.Sprintf("dohle-%d", b.cfg.NodeID()), Credentials: c})
 	}
-	credentials, err := b.credentials(config.ControllerListenerNames.Get(b.cfg)[0], config.SASLMechanismControllerProtocol.Get(b.cfg))
+	credentials, err := b.credentials(b.cfg, config.ControllerListenerNames.Get(b.cfg)[0], config.SASLMechanismControllerProtocol.Get(b.cfg))
 	if err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (b *Broker) openPeers() error {
 	}
 	listener, err := b.cfg.InterBrokerListener()
 	if err == nil {
-		b.amongBrokers, err = b.credentials(listener, config.SASLMechanismInterBrokerProtocol.Get(b.cfg))
+		b.amongBrokers, err = b.credentials(b.cfg, listener, config.SASLMechanismInterBrokerProtocol.Get(b.cfg))
 	}
 	if err == nil {
 		b.toBrokers = client(b.amongBrokers, 0)
@@ -226,6 +226,7 @@ func (b *Broker) publish(img *metadata.Image, delta *metadata.Delta) {
 		b.telemetry.Set(img.Configs)
 	}
 	if b.replicas != nil {
+		b.protectAnew(img)
 		cordoned, before := b.cordonedDirs(), b.replicas.View().Config
 		b.replicas.Apply(img, delta)
 		b.shares.Publish()

@@ -24,7 +24,7 @@ type certificates interface {
 }
 
 // protection returns how the clients of a listener prove who they are; nil for PLAINTEXT.
-func (b *Broker) protection(cfg *config.File, l config.Listener) (*server.Protection, error) {
+func (b *Broker) protection(cfg config.View, l config.Listener) (*server.Protection, error) {
 	encrypted, logsIn := asks(l.Protocol)
 	if !encrypted && !logsIn {
 		return nil, nil
@@ -58,7 +58,7 @@ func (b *Broker) protection(cfg *config.File, l config.Listener) (*server.Protec
 }
 
 // credentials returns how this node connects to a listener of other nodes; nil for PLAINTEXT.
-func (b *Broker) credentials(listener, mechanism string) (*peer.Credentials, error) {
+func (b *Broker) credentials(cfg config.View, listener, mechanism string) (*peer.Credentials, error) {
 	protocol, err := b.cfg.SecurityProtocol(listener)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (b *Broker) credentials(listener, mechanism string) (*peer.Credentials, err
 	}
 	c := &peer.Credentials{}
 	if encrypted {
-		tls, warnings, err := transport.NewClient(config.ListenerView(b.cfg, listener), b.o.FS, b.o.Clocks.Real)
+		tls, warnings, err := transport.NewClient(config.ListenerView(cfg, listener), b.o.FS, b.o.Clocks.Real)
 		if err != nil {
 			return nil, fmt.Errorf("connections to listener %s: %w", listener, err)
 		}
@@ -80,7 +80,7 @@ func (b *Broker) credentials(listener, mechanism string) (*peer.Credentials, err
 		b.reloads(listener, tls)
 	}
 	if logsIn {
-		login, err := sasl.NewLogin(b.cfg, listener, mechanism, b.saslNode())
+		login, err := sasl.NewLogin(cfg, listener, mechanism, b.saslNode())
 		if err != nil {
 			return nil, err
 		}
@@ -111,13 +111,13 @@ func (b *Broker) warn(listener string, warnings []config.Warning) error {
 // certificatesInterval is how often the files with certificates are looked at.
 const certificatesInterval = 10 * time.Second
 
-func (b *Broker) reloads(listener string, c certificates) {
+func (b *Broker) reloads(listener string, c ...certificates) {
 	b.certificatesMu.Lock()
 	defer b.certificatesMu.Unlock()
 	if b.certificates == nil {
 		b.certificates = map[string][]certificates{}
 	}
-	b.certificates[listener] = append(b.certificates[listener], c)
+	b.certificates[listener] = append(b.certificates[listener], c...)
 }
 
 func (b *Broker) forgetCertificates(listener string) {

@@ -5,6 +5,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,6 +85,50 @@ func TestAListenerWithTLSOpensAndClosesAtRunTime(t *testing.T) {
 		}
 		require.NoError(t, n.stop())
 	})
+}
+
+// The mechanisms of listeners and the broker's own login change with the next start. If the new ones can't be used, those of the file stay.
+func TestLoginsThatWereChangedCountFromTheNextStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const inner, modules = "listener.name.inner.", "org.apache.kafka.common.security."
+		disk, static := vfs.NewMem(), map[string]string{"listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,INNER://127.0.0.1:9094",
+			"controller.quorum.bootstrap.servers": "127.0.0.1:9093", "inter.broker.listener.name": "INNER",
+			"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INNER:SASL_PLAINTEXT",
+			"sasl.enabled.mechanisms":        "SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
+			inner + "scram-sha-256.sasl.jaas.config": modules + `scram.ScramLoginModule required username="unknown" password="x";`,
+			inner + "plain.sasl.jaas.config":         modules + `plain.PlainLoginModule required username="b" password="x" user_b="x";`}
+		n, err := start(t, memnet.New(), disk, static)
+		require.NoError(t, err)
+		logsIn := func() bool { _, err := n.b.Ask(t.Context(), 1, kmsg.NewPtrDescribeClusterRequest()); return err == nil }
+		require.ErrorContains(t, n.alterBroker(inner+"plain.sasl.jaas.config", "x", "max.connections", "100"), "restart broker or create a new listener")
+		require.NoError(t, n.alterBroker(inner+"plain.sasl.jaas.config", "it is stored, and never read"))
+		for _, mechanism := range []string{"GSSAPI", "PLAIN"} {
+			require.NoError(t, n.alterBroker("sasl.enabled.mechanisms", mechanism, "sasl.mechanism.inter.broker.protocol", mechanism))
+			require.False(t, logsIn())
+			require.NoError(t, n.stop())
+			n, err = start(t, memnet.New(), disk, static)
+			require.NoError(t, err)
+		}
+		require.True(t, logsIn())
+	})
+}
+
+// Whoever may change keys must not make the broker ask an address of their choice.
+func TestANewListenerFetchesNoKeySetThatWasNamedOverTheNetwork(t *testing.T) {
+	var asked atomic.Bool
+	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Store(true) }))
+	defer provider.Close()
+	const listeners, own = "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "listener.name.more."
+	net := memnet.New()
+	n, err := start(t, net, vfs.NewMem(), map[string]string{"listeners": listeners, "controller.quorum.bootstrap.servers": "127.0.0.1:9093",
+		"advertised.listeners": "PLAINTEXT://127.0.0.1:9092", "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,MORE:SASL_PLAINTEXT"})
+	require.NoError(t, err)
+	require.NoError(t, n.alterBroker("listeners", listeners+",MORE://127.0.0.1:9094", own+"sasl.enabled.mechanisms", "OAUTHBEARER",
+		own+"oauthbearer.sasl.jaas.config", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
+		own+"sasl.oauthbearer.jwks.endpoint.url", provider.URL, own+"sasl.oauthbearer.expected.audience", "a", own+"sasl.oauthbearer.expected.issuer", "i"))
+	_, err = net.Dial(t.Context(), "tcp", "127.0.0.1:9094")
+	require.Error(t, err)
+	require.False(t, asked.Load())
 }
 
 // alterBroker changes keys of this broker, given as key, value, key, value; an empty value removes the key.

@@ -50,7 +50,7 @@ func ValidateBrokerChange(l Layers, perBroker bool, changed map[string]string) e
 		if slices.Contains(listenerOnly, name) {
 			unprefixed = append(unprefixed, name)
 		}
-		perListener := base != name && base != "max.connections" && base != "max.connection.creation.rate" && base != "num.network.threads"
+		perListener := base != name && !slices.Contains(listenerLimits, base)
 		if row != nil && row.Mode == PerBroker || perListener {
 			single = append(single, name)
 		}
@@ -137,11 +137,37 @@ func checkListeners(before, after *File) error {
 		}
 	}
 	for _, l := range now {
-		if i := slices.IndexFunc(old, named(l.Name)); i >= 0 && old[i].Protocol != l.Protocol {
+		switch i := slices.IndexFunc(old, named(l.Name)); {
+		case i < 0:
+		case before.differs(after, concernsListeners) && before.differs(after, l.ReadsOnce):
+			return refuseUpdate("Configs cannot be updated dynamically for existing listener ListenerName(" + l.Name + "), restart broker or create a new listener for update")
+		case old[i].Protocol != l.Protocol:
 			return refuseUpdate("Security protocol cannot be updated for existing listener ListenerName(" + l.Name + ")")
 		}
 	}
 	return nil
+}
+
+// listenerLimits can change for an open listener, and for that of all brokers.
+var listenerLimits = []string{"max.connections", "max.connection.creation.rate", "num.network.threads"}
+
+// concernsListeners reports whether a key is about all listeners. Only when one of those changes too does Kafka refuse a key that an
+// open listener does not read again; otherwise it stores it.
+func concernsListeners(key string) bool {
+	row := BrokerRow(key)
+	return slices.Contains(listenerLimits, key) || row != nil && row.Mode == PerBroker && key != CordonedLogDirs.Name()
+}
+
+// ReadsOnce reports whether a key is this listener's own, and is only read when it opens.
+func (l Listener) ReadsOnce(key string) bool {
+	base, own := strings.CutPrefix(key, "listener.name."+strings.ToLower(l.Name)+".")
+	return own && !slices.Contains(listenerOnly, base) && !slices.Contains(listenerLimits, base)
+}
+
+// differs reports whether two configurations differ in one of the chosen keys.
+func (f *File) differs(other *File, chosen func(key string) bool) bool {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(f.values)), maps.Keys(other.values))
+	return slices.ContainsFunc(keys, func(key string) bool { return f.values[key] != other.values[key] && chosen(key) })
 }
 
 // pools are thread counts. While the broker runs, each may change by at most the factor 2 at a time.

@@ -61,9 +61,13 @@ func (s setting) provider(module loginModule) (func(context.Context) (string, er
 		oauthbearerPackage+"ClientCredentialsJwtRetriever", oauthbearerPackage+"FileJwtRetriever"); err != nil {
 		return nil, err
 	}
-	address := config.SASLOauthbearerTokenEndpointURL.Get(s.view)
+	address, source, _ := s.view.Lookup(key)
+	address = strings.TrimSpace(address)
 	if address == "" {
 		return nil, fmt.Errorf("%s is not set: this node needs a token to log in to others on the listener %s", key, s.listener)
+	}
+	if source != config.SourceStatic {
+		return nil, fmt.Errorf("%s can only be set in the node's own file", key)
 	}
 	if strings.HasPrefix(address, "file:") {
 		load, err := s.node.resource(address, maxToken)

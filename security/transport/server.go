@@ -50,6 +50,7 @@ func (s *source) load(view config.View) ([]config.Warning, error) {
 func (s *source) check(view config.View) (*material, error) {
 	read, err := read(view, s.fs)
 	used := s.current.Load()
+	read.handshake = used.handshake
 	if err != nil || read == used.settings {
 		return nil, err
 	}

@@ -21,8 +21,11 @@ const maxStoreBytes = 4 << 20
 type settings struct {
 	keyType, keyFile, keyFileContent, keyFilePassword, keyPassword, key, chain string
 	trustType, trustFile, trustFileContent, trustFilePassword, authorities     string
-	clientAuth, identification, protocol, protocols, ciphers                   string
+	handshake
 }
+
+// handshake has the settings that stay as they were when the listener was opened, as in Kafka.
+type handshake struct{ clientAuth, identification, protocol, protocols, ciphers string }
 
 // read takes the settings from a listener's configuration and reads the files that it names.
 func read(view config.View, fsys vfs.FS) (settings, error) {
@@ -37,11 +40,13 @@ func read(view config.View, fsys vfs.FS) (settings, error) {
 		trustFile:         config.SSLTruststoreLocation.Get(view),
 		trustFilePassword: config.SSLTruststorePassword.Get(view),
 		authorities:       config.SSLTruststoreCertificates.Get(view),
-		clientAuth:        config.SSLClientAuth.Get(view),
-		identification:    config.SSLEndpointIdentificationAlgorithm.Get(view),
-		protocol:          config.SSLProtocol.Get(view),
-		protocols:         strings.Join(config.SSLEnabledProtocols.Get(view), ","),
-		ciphers:           strings.Join(config.SSLCipherSuites.Get(view), ","),
+		handshake: handshake{
+			clientAuth:     config.SSLClientAuth.Get(view),
+			identification: config.SSLEndpointIdentificationAlgorithm.Get(view),
+			protocol:       config.SSLProtocol.Get(view),
+			protocols:      strings.Join(config.SSLEnabledProtocols.Get(view), ","),
+			ciphers:        strings.Join(config.SSLCipherSuites.Get(view), ","),
+		},
 	}
 	if err := s.check(); err != nil {
 		return s, err
