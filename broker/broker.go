@@ -59,6 +59,7 @@ type Broker struct {
 	gossip         *discovery.Gossip // nil without seeds
 	authorizer     *acl.Authorizer   // nil: everybody may do everything
 	shares         *share.Manager
+	started        atomic.Bool // see Starting
 	replaced       atomic.Bool // see Replaced
 	toBrokers      *peer.Client
 	amongBrokers   *peer.Credentials // for the listener that brokers use among themselves
@@ -110,6 +111,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		b.abandon()
 		return nil, err
 	}
+	if o.Starts != nil {
+		o.Starts(b)
+	}
 	if err := b.bringUp(ctx); err != nil {
 		b.abandon()
 		if failed := b.Err(); failed != nil {
@@ -117,9 +121,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		}
 		return nil, err
 	}
-	if o.Serves != nil {
-		o.Serves(b)
-	}
+	b.started.Store(true)
 	return b, nil
 }
 

@@ -260,6 +260,25 @@ func TestAFailureOfTheMetadataLogEndsTheNode(t *testing.T) {
 	}
 }
 
+// A node does not wait for a controller that its own failed disk has ended, whether that happens before the stop or during it.
+func TestANodeWhoseMetadataDiskFailsStopsAtOnce(t *testing.T) {
+	for _, before := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewFault(vfs.NewMem())
+			n, err := start(t, memnet.New(), disk, nil)
+			require.NoError(t, err)
+			disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Nth: 1, Last: -1, Err: syscall.EIO})
+			if before {
+				go n.createTopic("t", 1)
+				<-n.b.Done()
+			}
+			began := time.Now()
+			require.ErrorIs(t, n.stop(), syscall.EIO)
+			require.Less(t, time.Since(began), time.Second, "failed before: %v", before)
+		})
+	}
+}
+
 // On a disk without any space a node serves reads, refuses writes, stops, and waits at its start. With space it goes on by itself.
 func TestADiskWithoutSpaceNeverEndsTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

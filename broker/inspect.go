@@ -50,6 +50,9 @@ func (b *Broker) Now() time.Time { return b.o.Clocks.Broker.Now() }
 // Quorum is this node's part of the metadata quorum.
 func (b *Broker) Quorum() *quorum.Node { return b.quorum }
 
+// Uncreated returns why this broker has just failed to create an internal topic, or "", and what helps, if that is known.
+func (b *Broker) Uncreated(topic string) (why, help string) { return b.dispatcher.Uncreated(topic) }
+
 // EndOffsets returns the high watermarks of partitions. Those without a replica here are asked of their leaders; what nobody answers
 // before ctx ends is left out.
 func (b *Broker) EndOffsets(ctx context.Context, wanted map[protocol.TopicPartition]bool) map[protocol.TopicPartition]int64 {

@@ -51,8 +51,8 @@ type Options struct {
 	// ShowsClientMetrics tells clients that they may push metrics, because somebody may read them.
 	ShowsClientMetrics bool
 
-	// Serves is called each time that a node with these options has started. nil: nobody wants to know.
-	Serves func(*Broker)
+	// Starts is called each time that a node with these options has opened its files; see Broker.Starting. nil: nobody wants to know.
+	Starts func(*Broker)
 }
 
 func (o *Options) defaults() {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -39,4 +40,25 @@ func (r Ready) Where() []string {
 		}
 	}
 	return list
+}
+
+// Starting returns what the start of the node waits for; nil once it has served.
+func (b *Broker) Starting() error {
+	if b.started.Load() {
+		return nil
+	}
+	return b.awaited()
+}
+
+func (b *Broker) awaited() error {
+	if err := b.quorum.Trouble(); err != nil {
+		return err
+	}
+	if err := b.heartbeats.refusal(); err != nil {
+		return fmt.Errorf("the controller refuses the registration of this broker, with node.id %d: %w", b.cfg.NodeID(), err)
+	}
+	if leader, _, _, known := b.quorum.Leader(); known {
+		return fmt.Errorf("waiting for the records of the metadata quorum's leader, node %d, and for the registration there", leader)
+	}
+	return errors.New("no leader of the metadata quorum is known; start the other controllers, put their addresses right, or look in the log for why they refuse this node")
 }

@@ -209,16 +209,7 @@ func (b *Broker) logWaiting(ctx context.Context) {
 		if b.gossip != nil {
 			line.Strs("dohle.discovery.seeds", config.DohleDiscoverySeeds.Get(b.cfg))
 		}
-		leader, epoch, _, known := b.quorum.Leader()
-		if err := b.quorum.Trouble(); err != nil {
-			line.Msgf("not serving yet: %v", err)
-		} else if err := b.heartbeats.refusal(); err != nil {
-			line.Err(err).Int32("broker", b.cfg.NodeID()).Msg("not serving yet: the controller refuses the registration of this broker")
-		} else if known {
-			line.Int32("leader", leader).Int32("epoch", epoch).Msg("not serving yet: waiting for the records of the metadata quorum's leader and for the registration there")
-		} else {
-			line.Msg("not serving yet: no leader of the metadata quorum is known; start the other controllers, put their addresses right, or look above for why they refuse this node")
-		}
+		line.Msgf("not serving yet: %v", b.awaited())
 		timer.Reset(waitingLogInterval)
 	}
 }
@@ -380,6 +371,8 @@ func (h *heartbeats) await(ctx context.Context, want state) error {
 		select {
 		case <-changed:
 		case <-newer:
+		case <-h.b.done:
+			return errors.New("the node has ended")
 		case <-ctx.Done():
 			return ctx.Err()
 		}

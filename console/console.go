@@ -31,7 +31,7 @@ type Options struct {
 // Console serves the pages about one node.
 type Console struct {
 	o         Options
-	node      atomic.Pointer[broker.Broker] // nil until it serves
+	node      atomic.Pointer[broker.Broker] // nil until it has opened its files
 	handler   *http.ServeMux
 	templates func() *template.Template
 	readers   chan struct{} // a slot for each request that reads records
@@ -151,6 +151,9 @@ func (c *Console) fill(f *frame, r *http.Request, p *page) (err error) {
 	b := c.node.Load()
 	if b == nil {
 		return refusal{http.StatusServiceUnavailable, "The node is starting."}
+	}
+	if err := b.Starting(); err != nil {
+		return refusal{http.StatusServiceUnavailable, fmt.Sprintf("The node is starting: %v.", err)}
 	}
 	ready := b.Ready()
 	f.Node, f.Cluster, f.Now, f.Broker = ready.NodeID, ready.ClusterID, b.Now(), b.Replicas() != nil

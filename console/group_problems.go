@@ -1,11 +1,13 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/dohle-io/dohle/broker/share"
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/metadata"
+	"github.com/dohle-io/dohle/protocol"
 )
 
 const groupsNamed = 5
@@ -19,12 +21,25 @@ func (v *visit) groupProblems(img *metadata.Image) (list []problem) {
 			return list
 		case g.State == "NotReady":
 			list = append(list, problem{What: fmt.Sprintf("Streams group %s gets no tasks: topics of its topology are missing or don't fit.", g.ID),
-				Do: "If this lasts, look at the log of the application, which names them."})
+				Do: "If this lasts, run dohle groups describe, or look at the log of the application."})
 		case g.Type == "share" && letters != "":
 			if err := share.CheckLetterTopic(img, broker, letters); err != nil {
 				list = append(list, problem{What: fmt.Sprintf("Share group %s archives failed records without dead letters.", g.ID),
 					Do: fmt.Sprintf("To get them, %v.", err)})
 			}
+		}
+	}
+	return list
+}
+
+// uncreatedTopics tells of topics of coordinators that clients of this broker wait for, because they can't be created.
+func (v *visit) uncreatedTopics(img *metadata.Image) (list []problem) {
+	for _, t := range []struct{ name, users string }{
+		{protocol.ConsumerOffsetsTopic, "Groups"}, {protocol.TransactionStateTopic, "Transactions"}, {protocol.ShareGroupStateTopic, "Share groups"},
+	} {
+		if why, help := v.b.Uncreated(t.name); why != "" && img.Topics.ByName(t.name) == nil {
+			list = append(list, problem{What: fmt.Sprintf("%s don't work, because their topic %s can't be created. %s", t.users, t.name, why),
+				Do: "If this lasts, " + cmp.Or(help, "look at the log of the active controller") + "."})
 		}
 	}
 	return list

@@ -42,6 +42,9 @@ type controllerRow struct {
 func (v *visit) overview() (any, error) {
 	img := v.b.Image()
 	s := situation{image: img, minISR: v.minISR(img)}
+	if v.b.Quorum().WaitsForSpace() {
+		s.metadataFull = v.o.Config.MetadataDir()
+	}
 	each(2, func(i int) { // so that a controller that hangs takes no time from the rest
 		if i == 0 {
 			s.quorum = v.quorum()
@@ -50,7 +53,7 @@ func (v *visit) overview() (any, error) {
 		}
 	})
 	s.silent, v.silent = v.silent, nil
-	o := &overview{Problems: s.problems(), Brokers: brokersOf(img, s.silent)}
+	o := &overview{Problems: append(s.problems(), v.uncreatedTopics(img)...), Brokers: brokersOf(img, s.silent)}
 	if len(s.silent) == 0 { // or the page would wait for them again
 		o.Problems = append(o.Problems, v.groupProblems(img)...)
 	}

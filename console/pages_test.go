@@ -8,11 +8,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/broker"
 	"github.com/dohle-io/dohle/config"
@@ -237,4 +240,27 @@ func TestAControllerShowsWhatIsInTheMetadata(t *testing.T) {
 	status, groups := r.get("/groups")
 	require.Equal(t, http.StatusNotFound, status)
 	require.Contains(t, groups, "Only brokers know that.")
+}
+
+func TestAnInternalTopicThatCannotBeCreatedIsNamed(t *testing.T) {
+	r := start(t, 1, "transaction.state.log.replication.factor=3")
+	_, err := r.client().SeedBrokers()[0].Request(t.Context(), &kmsg.FindCoordinatorRequest{CoordinatorType: 1, CoordinatorKeys: []string{"ledger"}})
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return !strings.Contains(r.read("/"), "Nothing is wrong") }, time.Minute, 10*time.Millisecond)
+	require.Regexp(t, "Transactions don't work, because their topic __transaction_state can't be created. Unable to replicate .* or lower transaction.state.log.replication.factor", r.read("/"))
+}
+
+func TestAFullMetadataDiskIsNotBlamedOnTheControllers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewFault(vfs.NewMem())
+		r := startOn(t, disk, 1)
+		disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Nth: 1, Last: -1, Err: syscall.ENOSPC})
+		_, err := kadm.NewClient(r.client()).CreateTopic(t.Context(), 1, 1, nil, "late")
+		require.Error(t, err)
+		require.Contains(t, r.read("/"), "The metadata log of this node waits for space on the disk of /data.")
+		require.NotContains(t, r.read("/"), "Start the controllers")
+		disk.Heal()
+		time.Sleep(time.Minute)
+		require.Contains(t, r.read("/"), "Nothing is wrong")
+	})
 }

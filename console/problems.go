@@ -27,24 +27,34 @@ type situation struct {
 	quorum *kmsg.DescribeQuorumResponse
 	disks  []disk
 	silent []int32 // brokers that should run and do not answer
+
+	metadataFull string // this node's metadata directory, if the metadata log waits for space there
 }
 
 const (
 	partitionsNamed = 5
 	voterSilence    = 5000 // ms without a Fetch after which a controller is said to be down
+
+	lastKnown = " These pages show the last state that this node knows."
 )
 
 // problems lists what is wrong, the worst first.
 func (s *situation) problems() []problem {
-	var list []problem
-	list = append(list, s.controllers()...)
+	list := s.controllers()
+	if s.metadataFull != "" {
+		return list // what else this node believes may be long over
+	}
 	list = append(list, s.partitions()...)
 	return append(list, s.fullDisks()...)
 }
 
 func (s *situation) controllers() []problem {
+	if s.metadataFull != "" {
+		return []problem{{What: "The metadata log of this node waits for space on the disk of " + s.metadataFull + ". " + quorum.WithoutSpace + lastKnown,
+			Do: "Delete files of other programs there, or enlarge the disk. Deleting topics frees nothing here until then."}}
+	}
 	if s.quorum == nil {
-		return []problem{{What: "No controller answers. " + quorum.WithoutController + " These pages show the last state that this node knows.",
+		return []problem{{What: "No controller answers. " + quorum.WithoutController + lastKnown,
 			Do: "Start the controllers: more than half of them must run and reach each other."}}
 	}
 	q := &s.quorum.Topics[0].Partitions[0]

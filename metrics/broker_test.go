@@ -32,7 +32,7 @@ func start(t *testing.T) (b *broker.Broker, connect func(...kgo.Opt) *kgo.Client
 	t.Cleanup(e.Close)
 	o, _, err := broker.Dev(broker.DevOptions{FS: vfs.NewMem(), Dir: "/data"})
 	require.NoError(t, err)
-	o.Net, o.Log, o.Serves = network, zerolog.Nop(), e.Show
+	o.Net, o.Log, o.Starts = network, zerolog.Nop(), e.Show
 	b, err = broker.Start(t.Context(), o)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.Stop(context.Background())) })

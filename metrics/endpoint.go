@@ -20,7 +20,7 @@ import (
 
 // Endpoint serves the metrics of one node over HTTP: /metrics, /healthy and /ready.
 type Endpoint struct {
-	node   atomic.Pointer[broker.Broker] // nil until it serves
+	node   atomic.Pointer[broker.Broker] // nil until it has opened its files
 	addr   net.Addr
 	server *http.Server
 }
@@ -65,7 +65,7 @@ func Listen(on memnet.Net, address string, profiling bool, others http.Handler) 
 	return e, nil
 }
 
-// Show makes b the node whose numbers are shown. It serves now.
+// Show makes b the node whose numbers are shown.
 func (e *Endpoint) Show(b *broker.Broker) { e.node.Store(b) }
 
 // URL is the address of the endpoint, without a path.
@@ -76,7 +76,7 @@ func (e *Endpoint) Close() { _ = e.server.Close() } // an error of the listener,
 
 func (e *Endpoint) metrics(w http.ResponseWriter, r *http.Request) {
 	var p page
-	if b := e.node.Load(); b != nil {
+	if b := e.node.Load(); b != nil && b.Starting() == nil {
 		ctx, cancel := clock.WithTimeout(r.Context(), otherBrokers)
 		defer cancel()
 		p.node(ctx, b)
@@ -141,6 +141,9 @@ func (e *Endpoint) obstacle() error {
 	}
 	if err := e.failure(); err != nil {
 		return err
+	}
+	if err := b.Starting(); err != nil {
+		return fmt.Errorf("the node is starting: %w", err)
 	}
 	if self := b.Image().Brokers.Get(b.Ready().NodeID); b.Replicas() != nil && (self == nil || self.Fenced) {
 		return errors.New("the controller has fenced this broker: it does not get its heartbeats")

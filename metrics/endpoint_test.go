@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,7 +52,7 @@ func TestProbesTellWhetherTheNodeServes(t *testing.T) {
 
 	o, _, err := broker.Dev(broker.DevOptions{FS: vfs.NewMem(), Dir: "/data"})
 	require.NoError(t, err)
-	o.Net, o.Log, o.Serves = network, zerolog.Nop(), e.Show
+	o.Net, o.Log, o.Starts = network, zerolog.Nop(), e.Show
 	b, err := broker.Start(t.Context(), o)
 	require.NoError(t, err)
 	probes(200, 200)
@@ -108,4 +109,27 @@ func TestLostBrokersAndALostQuorumAreToldOnce(t *testing.T) {
 	for _, once := range []string{`"offline":1,"new_leader":1,"under_replicated":3,"message":"broker 3 is lost`, "no active controller answers", "from here on it is quiet", "has an active controller again"} {
 		require.Equal(t, 1, strings.Count(log.String(), once), "%s in\n%s", once, &log)
 	}
+}
+
+func TestTheProbeTellsThatAStartWaitsForSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewFault(vfs.NewMem())
+		o, _, err := broker.Dev(broker.DevOptions{FS: disk, Dir: "/data"})
+		require.NoError(t, err)
+		var e Endpoint
+		o.Net, o.Log, o.Starts = memnet.New(), zerolog.Nop(), func(b *broker.Broker) {
+			e.Show(b)
+			disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Nth: 1, Last: -1, Err: syscall.ENOSPC})
+		}
+		told := make(chan error, 1)
+		time.AfterFunc(time.Second, func() {
+			told <- e.obstacle()
+			disk.Heal()
+		})
+		b, err := broker.Start(t.Context(), o)
+		require.NoError(t, err)
+		defer b.Stop(t.Context())
+		require.EqualError(t, <-told, "the node is starting: the metadata log waits for space on its disk")
+		require.NoError(t, e.obstacle())
+	})
 }

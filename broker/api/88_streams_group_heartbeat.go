@@ -88,7 +88,7 @@ func (d *Dispatcher) createForStreams(c *server.Ctx, group string, topics []kmsg
 	mayAll := c.MayQuietly(kmsg.ACLOperationCreate, kmsg.ACLResourceTypeCluster, server.ClusterName)
 	var forbidden, failed []string
 	for _, t := range topics {
-		switch why := d.creations.failure(t.Topic, c.Now); {
+		switch why := d.creations.failure(t.Topic, c.Now).why; {
 		case !mayAll && !c.May(kmsg.ACLOperationCreate, kmsg.ACLResourceTypeTopic, t.Topic):
 			forbidden = append(forbidden, t.Topic)
 		case why != "":

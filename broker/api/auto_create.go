@@ -32,6 +32,7 @@ type autoCreate struct {
 // failure says why a topic could not be created, and when that may be tried again.
 type failure struct {
 	why   string
+	help  string // for the operator; may be empty
 	until time.Time
 }
 
@@ -52,6 +53,7 @@ const (
 	maxCreating   = 10_000           // topics at a time; the client asks for more again
 	maxFailed     = 1_000            // failures that are remembered
 	createTimeout = 30 * time.Second // request.timeout.ms of Kafka's own client
+	failureShown  = 10 * time.Minute // how long the operator is told that a coordinator's topic could not be created
 
 	// createWait is how long Metadata waits for topics that it has had created. Creation takes some
 	// milliseconds, while a client that is told UNKNOWN_TOPIC_OR_PARTITION asks again after 100 ms (Java), 250 ms
@@ -141,31 +143,42 @@ func (a *autoCreate) take() []creation {
 }
 
 // done ends a creation. failures has a reason for each topic that was not created.
-func (a *autoCreate) done(n creation, failures map[string]string, now time.Time) {
+func (a *autoCreate) done(n creation, failures map[string]failure, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.failed, func(_ string, f failure) bool { return !now.Before(f.until) })
 	for _, name := range n.names {
 		delete(a.creating, name)
-		if why := failures[name]; why != "" && n.pause > 0 && len(a.failed) < maxFailed {
-			a.failed[name] = failure{why, now.Add(n.pause)}
+		pause := n.pause
+		if protocol.IsInternalTopic(name) {
+			pause = failureShown
+		}
+		if f, ok := failures[name]; ok && pause > 0 && len(a.failed) < maxFailed {
+			f.until = now.Add(pause)
+			a.failed[name] = f
 		}
 	}
 }
 
-// failure returns why a topic could not be created a short time ago, or "".
-func (a *autoCreate) failure(name string, now time.Time) string {
+// failure returns why a topic could not be created a short time ago, if so.
+func (a *autoCreate) failure(name string, now time.Time) failure {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if f := a.failed[name]; now.Before(f.until) {
-		return f.why
+		return f
 	}
-	return ""
+	return failure{}
+}
+
+// Uncreated returns why an internal topic could not be created a short time ago, or "", and what helps, if that is known.
+func (d *Dispatcher) Uncreated(name string) (why, help string) {
+	f := d.creations.failure(name, d.h.Clock.Now())
+	return f.why, f.help
 }
 
 // create sends a CreateTopics request for one creation to the controller, and returns why topics were not created.
-func (h *Handlers) create(ctx context.Context, n creation) map[string]string {
-	failures := map[string]string{}
+func (h *Handlers) create(ctx context.Context, n creation) map[string]failure {
+	failures := map[string]failure{}
 	view := h.layers(h.Images.Image()).View()
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -181,17 +194,19 @@ func (h *Handlers) create(ctx context.Context, n creation) map[string]string {
 	if err != nil {
 		h.Log.Warn().Err(err).Strs("topics", n.names[:min(len(n.names), 10)]).Msg("topics could not be created on demand")
 		for _, name := range n.names {
-			failures[name] = *protocol.MessageOf(err)
+			failures[name] = failure{why: *protocol.MessageOf(err)}
 		}
 		return failures
 	}
 	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
-			failures[t.Topic] = *cmp.Or(t.ErrorMessage, protocol.MessageOf(kerr.ErrorForCode(t.ErrorCode)))
+			f := failure{why: *cmp.Or(t.ErrorMessage, protocol.MessageOf(kerr.ErrorForCode(t.ErrorCode)))}
 			line := h.Log.Warn().Err(kerr.ErrorForCode(t.ErrorCode)).Str("topic", t.Topic)
 			if t.ErrorCode == kerr.InvalidReplicationFactor.Code && n.given[t.Topic].ReplicationFactor <= 0 {
-				line.Str("help", "start more brokers, or lower "+replicationKey(t.Topic))
+				f.help = "start more brokers, or lower " + replicationKey(t.Topic)
+				line.Str("help", f.help)
 			}
+			failures[t.Topic] = f
 			line.Msg("topic could not be created on demand")
 		}
 	}

@@ -56,6 +56,9 @@ func (c *ControllerChannel) Send(ctx context.Context, req kmsg.Request) (kmsg.Re
 // SendOnce sends req once, to the leader known now. Heartbeats use it: the next one is the retry.
 // Without a leader the error is NOT_CONTROLLER.
 func (c *ControllerChannel) SendOnce(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if c.client.ctx.Err() != nil {
+		return nil, ErrClosed
+	}
 	_, _, addr, ok := c.finder.Leader()
 	if !ok {
 		return nil, kerr.NotController

@@ -46,7 +46,7 @@ func serveMetrics(log zerolog.Logger, otherwise string, nodes []broker.Options, 
 		}
 		open = append(open, e)
 		nodes[i].ShowsClientMetrics = true
-		nodes[i].Serves = func(b *broker.Broker) {
+		nodes[i].Starts = func(b *broker.Broker) {
 			e.Show(b)
 			pages.Show(b)
 		}

@@ -12,6 +12,10 @@ import (
 const WithoutController = "Partitions whose leader runs can be read, and written while their in-sync replicas run. " +
 	"No partition gets a new leader or ISR, no topic can be created or changed, and new idempotent or transactional producers may not start."
 
+// WithoutSpace tells an operator what a node does while its metadata log waits for space.
+const WithoutSpace = "This node learns of no change in the cluster, and makes none. If other brokers take over its partitions and groups, " +
+	"it turns its clients away until there is space."
+
 var (
 	errLeaderless = errors.New("no active controller answers: most controllers are down, or this node cannot reach them")
 	errDiskFull   = errors.New("the metadata log waits for space on its disk")
@@ -31,8 +35,7 @@ func (n *Node) Trouble() error {
 // Consequence tells an operator what an error of Trouble means for clients.
 func Consequence(trouble error) string {
 	if errors.Is(trouble, errDiskFull) {
-		return "This node learns of no change in the cluster, and makes none. If other brokers take over its partitions and groups, " +
-			"it turns its clients away until there is space."
+		return WithoutSpace
 	}
 	return WithoutController
 }
@@ -88,6 +91,9 @@ func (l *loop) write(w Write) error {
 	})
 	if err == nil && l.diskFull.Swap(false) {
 		l.o.Log.Info().Msg("there is space for the metadata log again")
+		if !l.leaderless.Load() {
+			l.contact.lost = l.now() // it has asked nobody meanwhile
+		}
 	}
 	return err
 }
