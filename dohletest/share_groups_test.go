@@ -166,6 +166,35 @@ func TestOffsetsThatWereResetAreObeyedWhateverFormerMembersDo(t *testing.T) {
 	}
 }
 
+func TestAFormerMemberDoesNotUndoAResetOfOffsets(t *testing.T) {
+	for name, act := range map[string]func(*worker){
+		"its lock expires":      func(*worker) { time.Sleep(10 * time.Second) },
+		"its connection closes": func(w *worker) { w.client.Close() },
+		"it goes on": func(w *worker) {
+			w.fetch()
+			time.Sleep(time.Millisecond)
+			_ = w.acknowledge(inflight.Accept, 1, 1)
+			w.client.Close()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, n *dohletest.Network) {
+				b := dohletest.Start(t, dohletest.Net(n), jobs)
+				former := newWorker(t, b, 1, shareJobs(t, b, 0), "former")
+				write(t, b, "jobs", 2)
+				require.Equal(t, "0-1#1", former.fetch())
+				require.NoError(t, former.acknowledge(inflight.Accept, 0, 0))
+				time.Sleep(25 * time.Second)
+				require.Zero(t, ask[*kmsg.DeleteGroupsResponse](t, b, &kmsg.DeleteGroupsRequest{Groups: []string{"workers"}}).Groups[0].ErrorCode)
+				next := newWorker(t, b, 1, shareJobs(t, b, 0), "next")
+				act(former)
+				time.Sleep(time.Second)
+				require.Equal(t, "0-1#1", next.fetch())
+			})
+		})
+	}
+}
+
 func TestALargeShareFetchDoesNotWait(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
 		b := dohletest.Start(t, dohletest.Net(n), jobs)
@@ -379,21 +408,44 @@ func TestADeadLetterIsWrittenOnce(t *testing.T) {
 
 func TestALetterAboutADeletedTopicDoesNotReplaceANewOne(t *testing.T) {
 	bubble(t, func(t *testing.T, n *dohletest.Network) {
-		b := dohletest.Start(t, dohletest.Net(n), letterTopic)
+		c := dohletest.StartCluster(t, 1, dohletest.Net(n), letterTopic)
 		for _, value := range []string{"old", "new"} {
-			createTopic(t, b, "jobs", 1)
-			w, c := newWorker(t, b, 1, shareJobs(t, b, 0, withLetters...), value), client(t, b, kgo.DefaultProduceTopic("jobs"))
-			defer c.Close()
-			require.NoError(t, c.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr())
+			createTopic(t, c.Broker(1), "jobs", 1)
+			w := newWorker(t, c, 1, shareJobs(t, c.Broker(1), 0, withLetters...), value)
+			require.NoError(t, w.client.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs", Value: []byte(value)}).FirstErr())
 			require.Equal(t, "0-0#1", w.fetch())
-			dohletest.InterceptOnce(b, func(*kmsg.ProduceRequest) dohletest.Reaction { return dohletest.Fail(kerr.RequestTimedOut) })
+			heal := dohletest.Intercept(c.Broker(1), func(*kmsg.ProduceRequest) dohletest.Reaction { return dohletest.Drop() })
 			require.NoError(t, w.acknowledge(inflight.Reject, 0, 0))
-			b.WaitShareGroupCaughtUp("workers", "jobs")
-			_, err := kadm.NewClient(c).DeleteTopic(t.Context(), "jobs")
+			c.Stop(1)
+			heal()
+			c.Restart(1)
+			w = newWorker(t, c, 1, w.topic, value)
+			require.Empty(t, w.fetch())
+			c.Broker(1).WaitShareGroupCaughtUp("workers", "jobs")
+			_, err := kadm.NewClient(w.client).DeleteTopic(t.Context(), "jobs")
 			require.NoError(t, err)
 		}
-		require.Equal(t, []string{"0 old", "0 new"}, deadLetters(t, b))
+		require.Equal(t, []string{"0 old", "0 new"}, deadLetters(t, c))
 	})
+}
+
+// A quota holds up the broker's requests, and they are carried out after it has stopped waiting for them.
+func TestADeadLetterThatArrivesLateIsWrittenOnce(t *testing.T) {
+	for _, rate := range []float64{10, 7, 2} {
+		bubble(t, func(t *testing.T, n *dohletest.Network) {
+			b := dohletest.Start(t, dohletest.Net(n), jobs, letterTopic)
+			w := newWorker(t, b, 1, shareJobs(t, b, 0, withLetters...), "a")
+			write(t, b, "jobs", 3)
+			setQuota(t, b, "client-id", "dohle-1", "producer_byte_rate", rate)
+			require.Equal(t, "0-2#1", w.fetch())
+			for offset := range int64(3) {
+				require.NoError(t, w.acknowledge(inflight.Reject, offset, offset))
+				require.Len(t, deadLetters(t, b), 1)
+			}
+			time.Sleep(5 * time.Minute)
+			require.Equal(t, []string{"0 value 0", "1 value 1", "2 value 2"}, deadLetters(t, b), "%v bytes a second", rate)
+		})
+	}
 }
 
 // Members accept, release, reject and forget records and lose their sessions, while records arrive and brokers are killed.

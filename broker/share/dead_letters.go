@@ -16,11 +16,18 @@ import (
 )
 
 // A record gets its dead letter in three steps: it is stored as Archiving, the letter is written, it is stored as
-// Archived. A leader that does not know whether the second step was done looks at the end of the dead-letter topic.
+// Archived. A leader repeats the second step as an idempotent producer. A new leader does not know whether it was done, and
+// looks at the end of the dead-letter topic.
 //
 // So that an old leader does not write after the new one has looked, a leader sends letters only within letterLease
 // after the share coordinator has accepted its epoch, and waits that long before it looks.
 const letterLease = time.Second
+
+// Limits on the memory for dead letters, however many share partitions have some to write.
+const (
+	maxLetterBatches = 32 // that are built or on their way
+	maxOriginals     = 2  // batches of the logs that are read and decompressed
+)
 
 // Headers of a dead letter. The first four name its record.
 const (
@@ -35,15 +42,15 @@ const (
 // letterWriter writes the dead letters of a share partition.
 type letterWriter struct {
 	*partition
-	from   originals
-	unsure bool // some of the letters that are due may have been written
-	singly bool // the topic has refused a batch, perhaps because of one letter in it
+	from        originals
+	inherited   bool              // an earlier leader may have written some of the letters that are due
+	unconfirmed []inflight.Failed // the records of a batch that may have been written, or may still be
+	singly      bool              // the topic has refused a batch, perhaps because of one letter in it
 }
 
-// archive writes dead letters until none is due. With unsure, some of those that are due may have been written.
-func (p *partition) archive(unsure bool) {
-	w := &letterWriter{partition: p, from: originals{p: p, last: -1}, unsure: unsure}
-	defer w.from.reader.Close()
+// archive writes dead letters until none is due. With inherited, some of those that are due may have been written.
+func (p *partition) archive(inherited bool) {
+	w := &letterWriter{partition: p, from: originals{p: p, last: -1}, inherited: inherited}
 	for p.ctx.Err() == nil {
 		p.mu.Lock()
 		due := p.window.Failed()
@@ -58,7 +65,7 @@ func (p *partition) archive(unsure bool) {
 			p.pause(err, "dead letters of a share group can't be written yet")
 			continue
 		}
-		if err != nil {
+		if w.unconfirmed = nil; err != nil {
 			for _, f := range done {
 				p.m.Counts.LostLetters.Add(f.Len())
 			}
@@ -71,25 +78,40 @@ func (p *partition) archive(unsure bool) {
 	}
 }
 
-// write writes one batch of dead letters, or if unsure looks for those of the last batch. It returns the records
+// write writes one batch of dead letters, or if inherited looks for those of the last batch. It returns the records
 // that have theirs, or with errRefused those that will get none.
 func (p *letterWriter) write(due []inflight.Failed) (done []inflight.Failed, err error) {
-	if p.unsure {
+	if p.inherited {
 		if err := clock.Sleep(p.ctx, p.m.o.Clocks.Real, letterLease); err != nil {
 			return nil, err
 		}
+	}
+	if err := p.m.save(p.ctx, p.partition)[0]; err != nil { // without a slot, in case the share coordinator is down
+		return nil, err
 	}
 	to, err := p.letterTopic()
 	if err != nil {
 		return due, err
 	}
-	if p.unsure {
-		done, err = p.findLetters(to, due)
-		if errors.Is(err, errRefused) { // brokers may not read the topic: a second letter is better than none
-			err = nil
-		}
-		p.unsure = err != nil
-		return done, err
+	p.m.letterSlots <- struct{}{}
+	defer func() { <-p.m.letterSlots }()
+	if !p.inherited {
+		return p.send(to, due)
+	}
+	done, err = p.findLetters(to, due)
+	if errors.Is(err, errRefused) { // brokers may not read the topic: a second letter is better than none
+		err = nil
+	}
+	p.inherited = err != nil
+	return done, err
+}
+
+// send produces the next batch of letters, or repeats the one whose outcome is not known.
+func (p *letterWriter) send(to *letterTopic, due []inflight.Failed) (done []inflight.Failed, err error) {
+	if p.unconfirmed != nil {
+		due = p.unconfirmed
+	} else if p.producer, err = to.nextProducer(p.ctx, p.producer); err != nil {
+		return due, err
 	}
 	batch, done, err := p.letters(due, to.maxBytes)
 	if batch == nil {
@@ -98,14 +120,16 @@ func (p *letterWriter) write(due []inflight.Failed) (done []inflight.Failed, err
 	if err := p.renewLease(); err != nil {
 		return nil, err
 	}
-	if err = to.produce(p.ctx, batch); err == nil {
+	switch err = to.produce(p.ctx, batch); {
+	case err == nil || errors.Is(err, kerr.OutOfOrderSequenceNumber): // or an earlier attempt with more letters was written
 		p.m.Counts.DeadLetters.Add(int64(batch.Count()))
-	}
-	if errors.Is(err, errRefused) && batch.Count() > 1 {
+		return done, nil
+	case !errors.Is(err, errRefused):
+		p.unconfirmed = done
+	case batch.Count() > 1:
 		p.singly = true
 		return nil, nil
 	}
-	p.unsure = err != nil && !errors.Is(err, errRefused)
 	return done, err
 }
 
@@ -132,7 +156,10 @@ const maxLetterOverhead = 48
 // no letter, nor do offsets that compaction has removed, unless a member has rejected them. If there is nothing else, the batch is nil.
 func (p *letterWriter) letters(due []inflight.Failed, maxBytes int) (_ record.Batch, done []inflight.Failed, _ error) {
 	copies := config.ErrorsDeadletterqueueCopyRecordEnable.Get(p.m.settings(p.group).config)
-	b := record.NewBuilder(record.NewOptions())
+	defer p.from.close()
+	o := record.NewOptions()
+	o.ProducerID, o.ProducerEpoch, o.BaseSequence = p.producer.id, p.producer.epoch, 0
+	b := record.NewBuilder(o)
 fill:
 	for _, f := range due {
 		for offset, last := f.First, f.Last; offset <= last; offset++ {
@@ -209,6 +236,7 @@ func (p *letterWriter) offsetIn(letter *record.Record) (offset int64, ok bool) {
 // findLetters returns those of the due records that the partition's last batch of letters is about. Earlier batches
 // don't matter: their records were stored as Archived before the next was written.
 func (p *letterWriter) findLetters(in *letterTopic, due []inflight.Failed) (found []inflight.Failed, err error) {
+	defer p.from.close()
 	offsets, err := in.lastBatch(p.ctx, p.offsetIn)
 	slices.Sort(offsets)
 	for _, offset := range slices.Compact(offsets) {
@@ -230,15 +258,26 @@ type originals struct {
 	marker bool  // reader has a transaction marker
 	last   int64 // offset of the batch in reader
 	more   bool  // reader is at a record
+	open   bool  // it has one of Manager.originalSlots
+}
+
+// close frees the current batch. at may be called again afterwards.
+func (o *originals) close() {
+	if o.reader.Close(); o.open {
+		<-o.p.m.originalSlots
+	}
+	*o = originals{p: o.p, last: -1}
 }
 
 // at returns the record at an offset, valid until the next call; an empty one if it is deleted or damaged.
 // absent says that the offset is a transaction marker, or that compaction has removed it.
 func (o *originals) at(offset int64) (none record.Record, absent bool, _ error) {
-	if offset < o.asked {
-		o.last = -1
-	}
-	if o.asked = offset; offset > o.last {
+	if offset < o.asked || offset > o.last {
+		o.close() // others have their turn between two batches
+		o.p.m.originalSlots <- struct{}{}
+		if o.open = true; o.p.ctx.Err() != nil {
+			return none, false, o.p.ctx.Err()
+		}
 		log := o.p.log.Log()
 		stored, err := log.ReadBytes(offset, 1, log.LogEndOffset())
 		if errors.Is(err, kerr.OffsetOutOfRange) {
@@ -254,7 +293,7 @@ func (o *originals) at(offset int64) (none record.Record, absent bool, _ error) 
 		o.reader.Reset(batch, o.p.m.o.Codecs, 0)
 		o.last, o.marker, o.more = batch.LastOffset(), batch.IsControl(), o.reader.Next()
 	}
-	for o.more && o.reader.Record().Offset < offset {
+	for o.asked = offset; o.more && o.reader.Record().Offset < offset; {
 		o.more = o.reader.Next()
 	}
 	if !o.more || o.reader.Record().Offset != offset {

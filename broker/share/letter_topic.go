@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -110,6 +111,29 @@ func (t *letterTopic) ask(ctx context.Context, req kmsg.Request) (kmsg.Response,
 	ctx, cancel := clock.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	return t.m.o.Cluster.Ask(ctx, t.Partition(t.index).Leader, req)
+}
+
+// producer is the idempotent producer of a batch of letters. Each batch has an epoch of its own and begins at sequence 0,
+// so the log recognizes a repetition, and refuses one that arrives after the next batch.
+type producer struct {
+	id    int64
+	epoch int16
+}
+
+// nextProducer returns the producer for the batch after that of last, which may be nil.
+func (t *letterTopic) nextProducer(ctx context.Context, last *producer) (*producer, error) {
+	if last != nil && last.epoch < math.MaxInt16-1 {
+		return &producer{last.id, last.epoch + 1}, nil
+	}
+	resp, err := t.ask(ctx, kmsg.NewPtrInitProducerIDRequest())
+	if err != nil {
+		return nil, err
+	}
+	given := resp.(*kmsg.InitProducerIDResponse)
+	if given.ErrorCode != 0 {
+		return nil, outcome(given.ErrorCode)
+	}
+	return &producer{given.ProducerID, given.ProducerEpoch}, nil
 }
 
 // produce appends a batch with acks=all.

@@ -47,6 +47,8 @@ type Manager struct {
 	stop  context.CancelCauseFunc
 	tasks sync.WaitGroup
 
+	letterSlots, originalSlots chan struct{} // semaphores for maxLetterBatches and maxOriginals, taken in this order
+
 	mu       sync.Mutex
 	groups   map[string]*group // those with a session or a partition
 	sessions int               // of all groups
@@ -57,7 +59,7 @@ func New(o Options) *Manager {
 	if o.Changed == nil {
 		o.Changed = func() {}
 	}
-	m := &Manager{o: o, groups: map[string]*group{}}
+	m := &Manager{o: o, groups: map[string]*group{}, letterSlots: make(chan struct{}, maxLetterBatches), originalSlots: make(chan struct{}, maxOriginals)}
 	m.ctx, m.stop = context.WithCancelCause(context.Background())
 	return m
 }
@@ -86,6 +88,14 @@ func (g *group) setLastConn(conn uint64) {
 	}
 }
 
+// doubt makes the group's partitions check that their stored state was not reset.
+func (g *group) doubt() {
+	for _, p := range g.partitions {
+		p.doubted.Store(true)
+		p.work.send()
+	}
+}
+
 // settings is the configuration of a group in one metadata image.
 type settings struct {
 	inflight.Rules
@@ -93,6 +103,7 @@ type settings struct {
 	config   config.View
 	bound    replica.Bound // share.isolation.level
 	maxBytes int           // fetch.max.bytes
+	silence  int64         // half of share.session.timeout.ms: a member that sends nothing for longer may have been removed
 }
 
 // settings returns the current configuration of a group.
@@ -103,6 +114,7 @@ func (m *Manager) settings(g *group) *settings {
 	}
 	c := config.GroupView(view.Config, view.Image.Configs.Group(g.id))
 	s := &settings{view: view, config: c, bound: replica.HighWatermark, maxBytes: int(config.FetchMaxBytes.Get(view.Config))}
+	s.silence = config.ShareSessionTimeoutMs.Get(c).Milliseconds() / 2
 	s.Rules = inflight.Rules{
 		MaxLocks:      int64(config.SharePartitionMaxRecordLocks.Get(c)),
 		MaxDeliveries: int16(config.ShareDeliveryCountLimit.Get(c)),

@@ -26,9 +26,10 @@ type partition struct {
 	ctx         context.Context // ends when the partition is dropped; its cause is the error for requests
 	cancel      context.CancelCauseFunc
 	work        signal      // for run
-	doubted     atomic.Bool // a session has opened since: run checks that the stored state was not reset
+	doubted     atomic.Bool // run is to check that the stored state was not reset
 
-	seen *replica.State // the log's role when it was looked at last; guarded by Manager.mu
+	seen     *replica.State // the log's role when it was looked at last; guarded by Manager.mu
+	producer *producer      // of the last dead letters; only the goroutine that writes them uses it
 
 	mu        sync.Mutex
 	window    *inflight.Window     // nil until it is loaded
@@ -87,7 +88,10 @@ func (p *partition) expectExpiryLocked(at int64) {
 }
 
 func (p *partition) expireLocked(now int64, set *settings) {
-	p.m.Counts.Expired.Add(p.window.Unlock("", now, &set.Rules))
+	if records := p.window.Unlock("", now, &set.Rules); records > 0 {
+		p.m.Counts.Expired.Add(records)
+		p.doubted.Store(true)
+	}
 	p.expiry = p.window.NextExpiry()
 }
 
@@ -99,6 +103,7 @@ func (p *partition) unlock(member string) (records int64) {
 		records = p.window.Unlock(member, inflight.Never, &p.m.settings(p.group).Rules)
 	}
 	if records > 0 {
+		p.doubted.Store(true)
 		p.work.send()
 	}
 	return records

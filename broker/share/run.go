@@ -43,15 +43,13 @@ func (p *partition) run() {
 	timer := p.m.o.Clocks.Broker.NewTimer(time.Hour)
 	defer timer.Stop()
 	for p.ctx.Err() == nil {
-		if p.doubted.Swap(false) {
-			p.verify()
-		}
 		p.mu.Lock()
 		if now := p.m.now(); now >= p.expiry {
 			p.expireLocked(now, p.m.settings(p.group))
 		}
 		expiry := p.expiry
 		p.mu.Unlock()
+		p.verify()
 		if err := p.m.save(p.ctx, p)[0]; err != nil {
 			p.pause(err, "acknowledgements of a share group can't be stored yet")
 			continue

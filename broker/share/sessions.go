@@ -21,13 +21,14 @@ const (
 // maxMissing is how many partitions that do not exist a session remembers. Further ones get their error once.
 const maxMissing = 256
 
-// session is the partitions that one member fetches from this broker. Manager.mu guards epoch, closed and entries.
+// session is the partitions that one member fetches from this broker. Manager.mu guards the fields from epoch on.
 type session struct {
 	group  *group
 	member string
 	conn   uint64 // the session ends when this connection closes
 
 	epoch   int32 // of the next request
+	heard   int64 // time of the last request, in milliseconds
 	closed  bool
 	entries []entry // immutable
 }
@@ -55,14 +56,11 @@ func (m *Manager) open(id, member string, conn *server.ConnState) (*session, err
 		g = &group{id: id, sessions: map[string]*session{}, partitions: map[key]*partition{}}
 		m.groups[id] = g
 	}
-	s := &session{group: g, member: member, epoch: nextEpoch(openEpoch)}
+	s := &session{group: g, member: member, epoch: nextEpoch(openEpoch), heard: m.now()}
 	if conn != nil {
 		s.conn, conn.Shares = conn.ID, true
 	}
-	for _, p := range g.partitions {
-		p.doubted.Store(true)
-		p.work.send()
-	}
+	g.doubt()
 	g.sessions[member] = s
 	m.sessions++
 	return s, nil
@@ -82,6 +80,11 @@ func (m *Manager) resume(id, member string, epoch int32) (*session, error) {
 	default:
 		return nil, kerr.InvalidShareSessionEpoch
 	}
+	now := m.now()
+	if now-s.heard > m.settings(s.group).silence {
+		s.group.doubt()
+	}
+	s.heard = now
 	return s, nil
 }
 

@@ -3,6 +3,7 @@ package share
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/dohle-io/dohle/broker/share/inflight"
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator/sharestate"
+	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -22,7 +24,7 @@ func (p *partition) load() error {
 		return clientError("read", stored.Err)
 	}
 	floating := false
-	if stored.StartOffset < 0 {
+	if stored.StartOffset == -1 {
 		at := config.ResetTimestamp(config.ShareAutoOffsetReset.Get(set.config), p.m.now())
 		found, err := p.log.OffsetFor(replica.Lookup{Timestamp: at, LeaderEpoch: -1, NeedLeader: true, Client: true, Bound: replica.HighWatermark})
 		if err != nil {
@@ -35,7 +37,7 @@ func (p *partition) load() error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.window, p.floating = inflight.Load(stored.StartOffset, stored.Batches, &set.Rules), floating
+	p.window, p.floating = inflight.Load(max(stored.StartOffset, 0), stored.Batches, &set.Rules), floating
 	p.stored = sharestate.Partition{StateEpoch: stored.StateEpoch, StartOffset: list[0].StartOffset, Completed: -1}
 	p.archiveLocked(true)
 	p.m.o.Changed()
@@ -43,19 +45,22 @@ func (p *partition) load() error {
 	return nil
 }
 
-// verify drops the partition if the share coordinator has another state than was read or written here. That happens when
+// verify drops a doubted partition if the share coordinator has another state than was read or written here. That happens when
 // the offsets of an empty group are reset, or the group is deleted, while a former member still has its session. The
-// state epoch does not always tell.
+// state epoch does not always tell. A partition is doubted when a session opens or ends a long silence, and when locks end
+// without an acknowledgement.
 func (p *partition) verify() {
 	p.mu.Lock()
-	if p.saving != nil || p.stored.Err != nil { // members are at work, so the group is not new
+	if !p.doubted.Swap(false) || p.saving != nil || p.stored.Err != nil { // with a write, members are at work, so the group is not new
 		p.mu.Unlock()
 		return
 	}
 	p.saving = make(chan struct{})
 	p.mu.Unlock()
 	list := []sharestate.Partition{{Topic: p.topic, Index: p.index, LeaderEpoch: p.leaderEpoch}}
-	p.m.o.State.Summarize(p.ctx, p.group.id, list)
+	ctx, cancel := clock.WithTimeout(p.ctx, 2*time.Second) // acknowledgements wait meanwhile
+	defer cancel()
+	p.m.o.State.Summarize(ctx, p.group.id, list)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if is, was := list[0], p.stored; is.Err == nil && (is.StateEpoch != was.StateEpoch || is.StartOffset != was.StartOffset || is.Completed == 0 && was.Completed > 0) {
