@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -191,6 +192,19 @@ func TestAFormerMemberDoesNotUndoAResetOfOffsets(t *testing.T) {
 				time.Sleep(time.Second)
 				require.Equal(t, "0-1#1", next.fetch())
 			})
+		})
+	}
+}
+
+func TestAShareGroupThatBeginsOutsideTheLog(t *testing.T) {
+	for start, want := range map[int64]string{-5: "0-1#1", 2: "", 3: ""} {
+		bubble(t, func(t *testing.T, n *dohletest.Network) {
+			log := &safeLog{}
+			b := dohletest.Start(t, dohletest.Net(n), jobs, dohletest.Log(zerolog.New(log)))
+			write(t, b, "jobs", 2)
+			require.Equal(t, want, newWorker(t, b, 1, shareJobs(t, b, start), "a").fetch())
+			b.Stop()
+			require.Equal(t, start > 2, strings.Contains(log.String(), "ahead of the log"))
 		})
 	}
 }

@@ -39,6 +39,10 @@ func (p *partition) load() error {
 	defer p.mu.Unlock()
 	p.window, p.floating = inflight.Load(max(stored.StartOffset, 0), stored.Batches, &set.Rules), floating
 	p.stored = sharestate.Partition{StateEpoch: stored.StateEpoch, StartOffset: list[0].StartOffset, Completed: -1}
+	if end := p.log.Log().LogEndOffset(); p.window.End() > end {
+		p.warn(nil).Int64("position", p.window.End()).Int64("end", end).
+			Msg("a share group is ahead of the log, as after an unclean election, and will skip new records: reset its offsets")
+	}
 	p.archiveLocked(true)
 	p.m.o.Changed()
 	p.wakeLocked()
