@@ -14,7 +14,11 @@ import (
 // reconfigure applies what has changed in the broker's own configuration: it wakes those who sleep by the old one, and opens
 // and closes listeners of clients. Everything else reads its keys when it needs them.
 func (b *Broker) reconfigure(img *metadata.Image) {
-	b.changeListeners(b.layers(img))
+	layers := b.layers(img)
+	for _, w := range layers.Ignored {
+		b.log.Error().Str("key", w.Key).Str("reason", w.Message).Msg("a stored value of the broker's configuration is ignored: correct or delete it")
+	}
+	b.changeListeners(layers)
 	b.clientServer.LimitsChanged()
 	select {
 	case b.reconfigured <- struct{}{}:
@@ -61,7 +65,7 @@ func (b *Broker) changeListeners(cfg config.Layers) {
 }
 
 func (b *Broker) layers(img *metadata.Image) config.Layers {
-	return config.Layers{Static: b.cfg, Default: img.Configs.Broker(""), Broker: img.Configs.Broker(strconv.Itoa(int(b.cfg.NodeID())))}
+	return b.cfg.With(img.Configs.Broker(""), img.Configs.Broker(strconv.Itoa(int(b.cfg.NodeID()))))
 }
 
 // protectAnew gives the listeners of clients the keys of TLS and SASL that were changed before this start: they were bound before the

@@ -131,8 +131,40 @@ func TestANewListenerFetchesNoKeySetThatWasNamedOverTheNetwork(t *testing.T) {
 	require.False(t, asked.Load())
 }
 
+// A controller stores whatever it is sent directly, as one of Apache Kafka does.
+func TestAnInvalidRetentionThatAControllerHasStoredDeletesNothing(t *testing.T) {
+	for _, value := range []string{"30d", "0"} {
+		synctest.Test(t, func(t *testing.T) {
+			net, disk, static := memnet.New(), vfs.NewMem(), map[string]string{"listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
+				"controller.quorum.bootstrap.servers": "127.0.0.1:9093", "log.retention.check.interval.ms": "500", "log.initial.task.delay.ms": "0"}
+			n, err := start(t, net, disk, static)
+			require.NoError(t, err)
+			id, err := n.createTopic("t", 1)
+			require.NoError(t, err)
+			_, err = n.produce("t", id, 0, -1, 1, 0, []string{"kept"})
+			require.NoError(t, err)
+			require.NoError(t, n.alterBrokerAt("127.0.0.1:9093", "log.retention.ms", value))
+			for range 2 {
+				time.Sleep(5 * time.Second)
+				_, err = vfs.ReadFile(disk, "/data/t-0/00000000000000000000.log", 1<<20)
+				require.NoError(t, err, value)
+				require.NoError(t, n.alterBroker("message.max.bytes", "5000"), "other keys can be changed")
+				require.NoError(t, n.stop())
+				n, err = start(t, net, disk, static)
+				require.NoError(t, err)
+			}
+			require.NoError(t, n.alterBroker("log.retention.ms", ""))
+			require.NotContains(t, n.b.Image().Configs.Broker("1"), "log.retention.ms")
+		})
+	}
+}
+
 // alterBroker changes keys of this broker, given as key, value, key, value; an empty value removes the key.
 func (n *node) alterBroker(pairs ...string) error {
+	return n.alterBrokerAt(n.b.Ready().Bootstrap, pairs...)
+}
+
+func (n *node) alterBrokerAt(address string, pairs ...string) error {
 	res := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}
 	for i := 0; i < len(pairs); i += 2 {
 		c := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: pairs[i], Value: &pairs[i+1]}
@@ -143,7 +175,7 @@ func (n *node) alterBroker(pairs ...string) error {
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{res}
-	resp, err := n.ask(req)
+	resp, err := n.client.Send(n.t.Context(), address, req)
 	if err != nil {
 		return err
 	}

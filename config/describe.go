@@ -5,29 +5,6 @@ import (
 	"slices"
 )
 
-// Layers are the parts of a broker's configuration, for DescribeConfigs, which names them one by one.
-type Layers struct {
-	Static  *File
-	Default map[string]string // CONFIG records of the empty broker name
-	Broker  map[string]string // CONFIG records of this broker's id
-}
-
-// View returns the configuration that results from the layers.
-func (l Layers) View() View { return BrokerView(l.Static, l.Default, l.Broker) }
-
-// File returns the configuration of the running node as if it had started with it.
-func (l Layers) File() *File {
-	values := maps.Clone(l.Static.values)
-	for i, layer := range []map[string]string{l.Default, l.Broker} {
-		for name, value := range layer {
-			if dynamicApplies(name, i == 1) {
-				values[name] = value
-			}
-		}
-	}
-	return &File{values: values}
-}
-
 // Entry is one configuration key in a DescribeConfigs response.
 type Entry struct {
 	Name      string
@@ -71,7 +48,7 @@ func DescribeBroker(l Layers) []Entry {
 
 // DescribeBrokerDefaults answers DescribeConfigs for the empty broker name: the values that are set for all brokers.
 func DescribeBrokerDefaults(l Layers) []Entry {
-	view := BrokerView(Defaults(), l.Default, nil)
+	view := Layers{Static: Defaults(), Default: l.Default}.View()
 	var out []Entry
 	for _, name := range slices.Sorted(maps.Keys(l.Default)) {
 		out = append(out, l.brokerEntry(view, name, func(s EntrySynonym) bool { return s.Source == SourceDynamicDefault }))

@@ -40,6 +40,34 @@ func RowOf(r Resource, name string) *Row {
 // after a change: only keys that may change, per-broker keys only on a broker, valid values, and no broken rule between
 // keys. l is the configuration before the change. Errors are INVALID_REQUEST with Kafka's messages (KIP-226).
 func ValidateBrokerChange(l Layers, perBroker bool, changed map[string]string) error {
+	if err := checkDynamicKeys(perBroker, changed); err != nil {
+		return err
+	}
+	after := l
+	if perBroker {
+		after.Broker = changed
+	} else {
+		after.Default = changed
+	}
+	f := after.File()
+	if _, err := f.checkTogether(); err != nil {
+		return asRequest(err)
+	}
+	if err := f.checkProtection(); err != nil {
+		return asRequest(err)
+	}
+	if err := checkReporters(changed); err != nil {
+		return err
+	}
+	if err := checkThreads(l.View(), after.View()); err != nil {
+		return err
+	}
+	before := l.File()
+	return firstError(checkReachable(before, f), checkOpenListeners(before, f))
+}
+
+// checkDynamicKeys checks that each key may be set on this broker (perBroker) or on all, and its value by itself.
+func checkDynamicKeys(perBroker bool, changed map[string]string) error {
 	var fixed, unprefixed, single []string
 	keys := slices.Sorted(maps.Keys(changed))
 	for _, name := range keys {
@@ -74,24 +102,7 @@ func ValidateBrokerChange(l Layers, perBroker bool, changed map[string]string) e
 	if len(single) > 0 && !perBroker {
 		return refuseKeys("Cannot update these configs at default cluster level, broker id must be specified", single)
 	}
-	after := Layers{l.Static, changed, l.Broker}
-	if perBroker {
-		after = Layers{l.Static, l.Default, changed}
-	}
-	f := after.File()
-	if _, err := f.checkTogether(); err != nil {
-		return asRequest(err)
-	}
-	if err := f.checkProtection(); err != nil {
-		return asRequest(err)
-	}
-	if err := checkReporters(changed); err != nil {
-		return err
-	}
-	if err := checkThreads(l.View(), after.View()); err != nil {
-		return err
-	}
-	return checkListeners(l.File(), f)
+	return nil
 }
 
 // refuseUpdate is the error for a valid configuration that a running broker can't change to.
@@ -109,13 +120,9 @@ func checkReporters(changed map[string]string) error {
 	return nil
 }
 
-// checkListeners refuses changes of listeners that clients use: what is advertised must stay, and with the same protocol.
-func checkListeners(before, after *File) error {
+// checkReachable refuses changes that lock clients out: what is advertised must stay, and every listener must take connections.
+func checkReachable(before, after *File) error {
 	now, err := after.Listeners()
-	if err != nil {
-		return asRequest(err)
-	}
-	old, err := before.Listeners()
 	if err != nil {
 		return asRequest(err)
 	}
@@ -130,14 +137,33 @@ func checkListeners(before, after *File) error {
 		}
 		return "Set(" + strings.Join(all, ", ") + ")"
 	}
-	named := func(name string) func(Listener) bool { return func(l Listener) bool { return l.Name == name } }
 	for _, l := range advertised {
-		if !slices.ContainsFunc(now, named(l.Name)) {
+		if !slices.Contains(names(now), l.Name) {
 			return refuseUpdate("Advertised listeners '" + show(advertised) + "' must be a subset of listeners '" + show(now) + "'")
 		}
 	}
 	for _, l := range now {
-		switch i := slices.IndexFunc(old, named(l.Name)); {
+		for _, key := range []Key[int32]{MaxConnections, MaxConnectionCreationRate} {
+			if key.Get(ListenerView(after, l.Name)) == 0 && key.Get(ListenerView(before, l.Name)) != 0 {
+				return refuseUpdate("Invalid " + key.Name() + " 0")
+			}
+		}
+	}
+	return nil
+}
+
+// checkOpenListeners refuses changes that an open listener cannot follow.
+func checkOpenListeners(before, after *File) error {
+	old, err := before.Listeners()
+	if err != nil {
+		return asRequest(err)
+	}
+	now, err := after.Listeners()
+	if err != nil {
+		return asRequest(err)
+	}
+	for _, l := range now {
+		switch i := slices.Index(names(old), l.Name); {
 		case i < 0:
 		case before.differs(after, concernsListeners) && before.differs(after, l.ReadsOnce):
 			return refuseUpdate("Configs cannot be updated dynamically for existing listener ListenerName(" + l.Name + "), restart broker or create a new listener for update")

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/dohle-io/dohle/internal/vfs"
 )
@@ -17,6 +18,8 @@ const MaxFileSize = 1 << 20
 // overrides. It is immutable. It implements View, as the configuration of a broker without dynamic configuration.
 type File struct {
 	values map[string]string // as written; broker.id and node.id are the same setting
+
+	lastWith atomic.Pointer[storedLayers]
 }
 
 // Lookup implements View.

@@ -99,6 +99,6 @@ func TestWrongParametersOfAProviderAreRefused(t *testing.T) {
 func TestValuesFromTheNetworkAreNotResolved(t *testing.T) {
 	f, _, err := load(t, stock+providers, Sources{FS: providersDisk(t), Environ: []string{"RACK=r1"}})
 	require.NoError(t, err)
-	v := BrokerView(f, nil, map[string]string{"ssl.keystore.location": "${env:RACK}"})
-	require.Equal(t, "${env:RACK}", SSLKeystoreLocation.Get(v))
+	v := BrokerView(f, nil, map[string]string{"listener.name.x.ssl.keystore.location": "${env:RACK}"})
+	require.Equal(t, "${env:RACK}", SSLKeystoreLocation.Get(ListenerView(v, "X")))
 }

@@ -39,7 +39,7 @@ func checkValue(r *Row, text string) error {
 			return refuse(r.Name, text, "Expected value to be either true or false")
 		}
 	case Int, Short, Long:
-		bits := map[Type]int{Int: 32, Short: 16, Long: 64}[r.Type]
+		bits := [...]int{Int: 32, Short: 16, Long: 64}[r.Type]
 		n, err := strconv.ParseInt(s, 10, bits)
 		if err != nil {
 			return refuse(r.Name, text, "Not a number of type "+r.Type.String())
@@ -62,6 +62,11 @@ func checkValue(r *Row, text string) error {
 		return checkString(r, s)
 	}
 	return nil
+}
+
+// parses reports whether a number or a boolean can be read from the text, whatever the row's rule says. Other types take any text.
+func parses(r *Row, text string) bool {
+	return r.Type == Class || checkValue(&Row{Type: r.Type}, text) == nil
 }
 
 func checkNumber(r *Row, shown string, n float64) error {

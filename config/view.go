@@ -36,26 +36,19 @@ type brokerView struct {
 }
 
 // BrokerView returns the configuration of a running broker. The maps are the CONFIG records of the empty broker name
-// and of this broker's id; they are kept, not copied. Either may be nil.
+// and of this broker's id. Either may be nil.
 func BrokerView(static *File, dynDefault, dynBroker map[string]string) View {
-	return &brokerView{static, dynDefault, dynBroker}
+	return static.With(dynDefault, dynBroker).View()
 }
 
 func (v *brokerView) Lookup(name string) (string, Source, bool) {
-	if s, ok := v.dynamic[name]; ok && dynamicApplies(name, true) {
+	if s, ok := v.dynamic[name]; ok {
 		return clampDynamic(v, name, s), SourceDynamicBroker, true
 	}
-	if s, ok := v.dynDefault[name]; ok && dynamicApplies(name, false) {
+	if s, ok := v.dynDefault[name]; ok {
 		return clampDynamic(v, name, s), SourceDynamicDefault, true
 	}
 	return v.static.Lookup(name)
-}
-
-// dynamicApplies reports whether a stored value is used. As in Kafka, a value for a read-only key, or for a per-broker
-// key that is stored for all brokers, is ignored.
-func dynamicApplies(name string, perBroker bool) bool {
-	row := BrokerRow(name)
-	return row == nil || row.Mode == ClusterWide || row.Mode == PerBroker && perBroker
 }
 
 // layered looks a key up in one map, then through the row's synonyms in the broker's configuration, then takes the
@@ -89,7 +82,7 @@ func (v *layered) Lookup(name string) (string, Source, bool) {
 	if row == nil {
 		return v.broker.Lookup(name)
 	}
-	if s, ok := v.own[name]; ok {
+	if s, ok := v.own[name]; ok && parses(row, s) { // a controller has checked the range, by the rules of its version
 		return s, v.source, true
 	}
 	return inherited(v.broker, row)

@@ -113,6 +113,8 @@ func TestListenersChangeAtRunTimeOnlyBesideThoseThatClientsUse(t *testing.T) {
 		{"listeners", "PLAINTEXT://:9092,EXTRA://:9094,CONTROLLER://:9093,MORE://:9095", ""},
 		{"listeners", "PLAINTEXT://:9092,CONTROLLER://:9093", "Advertised listeners 'Set(ListenerName(PLAINTEXT), ListenerName(EXTRA))' must be a subset of listeners 'Set(ListenerName(PLAINTEXT), ListenerName(CONTROLLER))'"},
 		{"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,EXTRA:SSL,CONTROLLER:PLAINTEXT", "Security protocol cannot be updated for existing listener ListenerName(EXTRA)"},
+		{"listener.name.extra.max.connections", "0", "Invalid max.connections 0"},
+		{"max.connection.creation.rate", "0", "Invalid max.connection.creation.rate 0"},
 		{"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", ""},
 		{"metric.reporters", "com.example.Reporter", "Validation of dynamic config update of Set(metric.reporters) failed with class class kafka.server.DynamicMetricsReporters"},
 	} {

@@ -71,7 +71,7 @@ func (v *visit) overview() (any, error) {
 
 // settings is the configuration of this node, with what was changed while it runs.
 func (v *visit) settings(img *metadata.Image) config.Layers {
-	return config.Layers{Static: v.o.Config, Default: img.Configs.Broker(""), Broker: img.Configs.Broker(strconv.Itoa(int(v.b.Ready().NodeID)))}
+	return v.o.Config.With(img.Configs.Broker(""), img.Configs.Broker(strconv.Itoa(int(v.b.Ready().NodeID))))
 }
 
 // minISR returns how to find min.insync.replicas of a topic.

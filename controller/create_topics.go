@@ -329,7 +329,7 @@ func (s *State) partitionRecord(id protocol.UUID, index int32, p *metadata.Parti
 
 // effectiveConfigs returns the configs of a new topic for the response, sorted by name.
 func (s *State) effectiveConfigs(topic map[string]string) []kmsg.CreateTopicsResponseTopicConfig {
-	layers := config.Layers{Static: s.Config, Default: s.Image.Configs.Broker(""), Broker: s.ownConfigs()}
+	layers := s.Config.With(s.Image.Configs.Broker(""), s.ownConfigs())
 	entries := layers.Topics().Describe(topic)
 	out := make([]kmsg.CreateTopicsResponseTopicConfig, 0, len(entries))
 	for _, e := range entries {

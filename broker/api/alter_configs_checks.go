@@ -86,19 +86,15 @@ func (h *Handlers) checkBrokerConfigs(c *server.Ctx, img *metadata.Image, a alte
 			return err
 		}
 	}
+	l := h.layers(img) // without the stored values that have no effect: they must not make other changes fail
 	after, keys := map[string]string{}, []string(nil)
-	if a.all {
+	switch {
+	case a.all:
 		keys = slices.Collect(maps.Keys(img.Configs.Broker(a.name)))
-	} else {
-		after = maps.Clone(img.Configs.Broker(a.name))
-		if after == nil {
-			after = map[string]string{}
-		}
-		// Stored values of keys that are read-only by now have no effect, and must not make other changes fail.
-		maps.DeleteFunc(after, func(name, _ string) bool {
-			row := config.BrokerRow(name)
-			return row != nil && row.Mode == config.ReadOnly
-		})
+	case a.name == "":
+		maps.Copy(after, l.Default)
+	default:
+		maps.Copy(after, l.Broker)
 	}
 	for _, op := range a.ops {
 		keys = append(keys, op.Name)
@@ -117,7 +113,6 @@ func (h *Handlers) checkBrokerConfigs(c *server.Ctx, img *metadata.Image, a alte
 			return protocol.Errorf(kerr.InvalidRequest, "Unknown operations type %d", op.Op)
 		}
 	}
-	l := h.layers(img)
 	if err := config.ValidateBrokerChange(l, a.name != "", after); err != nil || a.name == "" {
 		return err
 	}

@@ -146,7 +146,7 @@ func (s *SharedRand) UUID() protocol.UUID {
 
 // layers returns the node's configuration: its own file and the dynamic values of the image.
 func (h *Handlers) layers(img *metadata.Image) config.Layers {
-	return config.Layers{Static: h.Config, Default: img.Configs.Broker(""), Broker: img.Configs.Broker(itoa(h.NodeID))}
+	return h.Config.With(img.Configs.Broker(""), img.Configs.Broker(itoa(h.NodeID)))
 }
 
 // errorResponse fails a whole request with err.
