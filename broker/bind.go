@@ -2,10 +2,8 @@ package broker
 
 import (
 	"fmt"
-	"math"
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/dohle-io/dohle/broker/api"
@@ -82,6 +80,9 @@ func (b *Broker) bind(budget *server.Budget) error {
 		return s, nil
 	}
 	if b.roles.Broker {
+		if err := b.setIPLimits(b.cfg); err != nil {
+			return err
+		}
 		clients, err := b.cfg.ClientListeners()
 		if err == nil {
 			b.clientServer, err = listen(clients, false)
@@ -114,48 +115,6 @@ func (b *Broker) configNow() config.View {
 		return b.replicas.View().Config
 	}
 	return b.cfg
-}
-
-// mostConnections returns how many connections leave enough of the files that the process may have open for its logs: without one, a log
-// directory goes offline.
-func mostConnections(files int64) int {
-	const logs = 5000
-	return int(min(files-min(files/2, logs), math.MaxInt32))
-}
-
-// limits returns the connection limits of the client listeners. The server calls it at each accept.
-func (b *Broker) limits() server.Limits {
-	view := b.configNow()
-	l := server.Limits{
-		MaxConnections: min(int(config.MaxConnections.Get(view)), mostConnections(vfs.OpenFileLimit())),
-		MaxPerIP:       int(config.MaxConnectionsPerIP.Get(view)),
-		MaxRate:        max(int(config.MaxConnectionCreationRate.Get(view)), 1), // 0 lets one in a second, as in Kafka
-		RateWindows:    quotaWindows(view, config.QuotaWindowNum, config.QuotaWindowSizeSeconds),
-	}
-	l.ProtectedListener, _ = b.cfg.InterBrokerListener()
-	ofListeners := func(key string) (most map[string]int) {
-		for _, listener := range config.Listeners.Get(view) {
-			name, _, _ := strings.Cut(listener, "://")
-			text, _, ok := view.Lookup("listener.name." + strings.ToLower(name) + "." + key)
-			if n, err := strconv.Atoi(text); ok && err == nil {
-				if most == nil {
-					most = map[string]int{}
-				}
-				most[strings.ToUpper(name)] = n
-			}
-		}
-		return most
-	}
-	l.MaxPerListener, l.MaxRatePerListener = ofListeners("max.connections"), ofListeners(config.MaxConnectionCreationRate.Name())
-	for _, entry := range splitPairs(config.MaxConnectionsPerIPOverrides.Get(view)) {
-		if n, err := strconv.Atoi(entry[1]); err == nil {
-			if l.MaxPerIPOverrides == nil {
-				l.MaxPerIPOverrides = map[string]int{}
-			}
-			l.MaxPerIPOverrides[entry[0]] = n
-		}
-	}
-	return l
 }
 
 // quotaWindows reads over which time rates are measured.

@@ -89,9 +89,18 @@ func TestTheMetaAddressIsNotAdvertised(t *testing.T) {
 	require.ErrorContains(t, err, sentence)
 }
 
-func TestPairsOfKeyAndNumber(t *testing.T) {
-	require.Empty(t, splitPairs(""))
-	require.Equal(t, [][2]string{{"10.0.0.1", "5"}, {"::1", "7"}}, splitPairs("10.0.0.1:5, ::1:7,nonsense,:3"))
+func TestAnOverrideIsFoundHoweverItsHostIsWritten(t *testing.T) {
+	b := &Broker{cfg: load(t, combined("PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ""))}
+	set := func(overrides string) error {
+		return b.setIPLimits(config.BrokerView(b.cfg, nil, map[string]string{"max.connections.per.ip": "0", "max.connections.per.ip.overrides": overrides}))
+	}
+	for host, ip := range map[string]string{"10.0.0.1": "10.0.0.1", "localhost": "127.0.0.1", "0:0:0:0:0:0:0:1": "::1", "::ffff:10.0.0.2": "10.0.0.2", "FE80::A": "fe80::a%eth0"} {
+		require.NoError(t, set("10.9.9.9:1 , "+host+" : 7"))
+		require.Equal(t, 7, b.limits().MaxPerIP(ip), host)
+		require.Zero(t, b.limits().MaxPerIP("10.0.0.3"))
+	}
+	require.ErrorContains(t, set("no..host:1,10.0.0.3:2"), "no..host")
+	require.Equal(t, 2, b.limits().MaxPerIP("10.0.0.3"))
 }
 
 // The node's start waits for what its image shows.
@@ -126,7 +135,7 @@ func TestWaitingForAnImage(t *testing.T) {
 
 func TestRatesOfNewConnectionsComeFromTheConfiguration(t *testing.T) {
 	set := combined("PLAINTEXT://127.0.0.1:0,SECOND://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "")
-	set["max.connection.creation.rate"], set["listener.name.second.max.connection.creation.rate"], set["quota.window.num"] = "40", "20", "6"
+	set["max.connection.creation.rate"], set["listener.name.second.max.connection.creation.rate"], set["quota.window.num"] = "40", " 20", "6"
 	b := &Broker{cfg: load(t, set), bound: bound{listeners: []config.Listener{{Name: "PLAINTEXT"}, {Name: "SECOND"}}}}
 	limits := b.limits()
 	require.Equal(t, 40, limits.MaxRate)

@@ -87,7 +87,8 @@ type Broker struct {
 	suspension          suspension
 
 	bound        bound
-	metadataLock io.Closer // of metadata.log.dir; nil when that is one of the log directories
+	perIP        atomic.Pointer[ipLimits] // nil without the broker role
+	metadataLock io.Closer                // of metadata.log.dir; nil when that is one of the log directories
 
 	tasks tasks
 

@@ -3,7 +3,6 @@ package broker
 import (
 	"os"
 	"runtime/debug"
-	"strings"
 )
 
 // hostname returns the host name that a listener on every interface advertises, as in Apache Kafka.
@@ -37,15 +36,4 @@ func memoryLimit() int64 {
 		return max(limit, 0)
 	}
 	return 0
-}
-
-// splitPairs parses "key:value,key:value"; the last colon of an entry splits it.
-func splitPairs(text string) [][2]string {
-	var pairs [][2]string
-	for _, entry := range strings.Split(text, ",") {
-		if i := strings.LastIndexByte(entry, ':'); i > 0 {
-			pairs = append(pairs, [2]string{strings.TrimSpace(entry[:i]), strings.TrimSpace(entry[i+1:])})
-		}
-	}
-	return pairs
 }

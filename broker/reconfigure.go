@@ -18,6 +18,9 @@ func (b *Broker) reconfigure(img *metadata.Image) {
 	for _, w := range layers.Ignored {
 		b.log.Error().Str("key", w.Key).Str("reason", w.Message).Msg("a stored value of the broker's configuration is ignored: correct or delete it")
 	}
+	if err := b.setIPLimits(layers.View()); err != nil {
+		b.log.Error().Err(err).Msg("a host does not get its own limit of connections")
+	}
 	b.changeListeners(layers)
 	b.clientServer.LimitsChanged()
 	select {

@@ -131,6 +131,21 @@ func TestANewListenerFetchesNoKeySetThatWasNamedOverTheNetwork(t *testing.T) {
 	require.False(t, asked.Load())
 }
 
+func TestALimitOfZeroLetsNobodyIn(t *testing.T) {
+	for _, set := range []map[string]string{
+		{"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "10.1.1.1:100"},
+		{"listener.name.plaintext.max.connections": "0"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n, err := start(t, memnet.New(), vfs.NewMem(), set)
+			require.NoError(t, err)
+			_, err = n.ask(kmsg.NewPtrMetadataRequest())
+			require.Error(t, err, set)
+			require.NoError(t, n.stop())
+		})
+	}
+}
+
 // A controller stores whatever it is sent directly, as one of Apache Kafka does.
 func TestAnInvalidRetentionThatAControllerHasStoredDeletesNothing(t *testing.T) {
 	for _, value := range []string{"30d", "0"} {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"iter"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -281,4 +282,16 @@ func portClash(listeners []Listener, shown string) string {
 		}
 	}
 	return ""
+}
+
+// ConnectionOverrides yields the hosts of max.connections.per.ip.overrides in their order, each with its limit.
+func ConnectionOverrides(v View) iter.Seq2[string, int] {
+	pairs, _ := csvMap(MaxConnectionsPerIPOverrides.Name(), MaxConnectionsPerIPOverrides.Get(v)) // it has been checked
+	return func(yield func(string, int) bool) {
+		for _, p := range pairs {
+			if !yield(p[0], int(parseInt(p[1]))) {
+				return
+			}
+		}
+	}
 }

@@ -36,16 +36,10 @@ const (
 func (a *admission) admit(l *listener, ip string, lim Limits, now time.Time, make func() *conn) (k *conn, evict *conn, v verdict) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	most := lim.MaxPerIP
-	if own, ok := lim.MaxPerIPOverrides[ip]; ok {
-		if most = own; own == 0 { // an override of 0 bars the address
-			return nil, nil, refused
-		}
-	}
-	if most > 0 && a.perIP[ip] >= most {
+	if lim.MaxPerIP != nil && a.perIP[ip] >= lim.MaxPerIP(ip) {
 		return nil, nil, refused
 	}
-	if most := lim.MaxPerListener[l.Name]; most > 0 && a.perListener[l.Name] >= most {
+	if most, ok := lim.MaxPerListener[l.Name]; ok && a.perListener[l.Name] >= most {
 		if evict = a.idlestLocked(func(k *conn) bool { return k.listener == l && k.stranger(now) }); evict == nil {
 			return nil, nil, full
 		}

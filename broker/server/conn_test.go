@@ -478,7 +478,7 @@ func TestConnectionCaps(t *testing.T) {
 	t.Run("an address over its bound is refused", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := start(t, rows{18: answering(18, 0, 4)}, func(o *Options) {
-				o.Limits = func() Limits { return Limits{MaxPerIP: 2} }
+				o.Limits = func() Limits { return Limits{MaxPerIP: func(string) int { return 2 }} }
 			})
 			a, b, c := r.dial(), r.dial(), r.dial()
 			c.closed()

@@ -21,13 +21,12 @@ type Listener struct {
 }
 
 // Limits bounds connections. They are read at each accept, so that a changed config counts at once.
-// Zero means no bound.
+// A field that is not set means no bound.
 type Limits struct {
-	MaxConnections    int            // max.connections, over all broker listeners (KIP-402)
-	MaxPerIP          int            // max.connections.per.ip
-	MaxPerIPOverrides map[string]int // max.connections.per.ip.overrides: an address's own bound
-	MaxPerListener    map[string]int // listener.name.<name>.max.connections
-	ProtectedListener string         // inter-broker listener: outside MaxConnections and MaxRate
+	MaxConnections    int                 // max.connections, over all broker listeners (KIP-402)
+	MaxPerIP          func(ip string) int // max.connections.per.ip, or the override of that address; 0 bars it
+	MaxPerListener    map[string]int      // listener.name.<name>.max.connections; 0 bars all
+	ProtectedListener string              // inter-broker listener: outside MaxConnections and MaxRate
 
 	MaxRate            int            // max.connection.creation.rate: new connections per second, over all broker listeners
 	MaxRatePerListener map[string]int // listener.name.<name>.max.connection.creation.rate

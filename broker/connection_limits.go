@@ -1,0 +1,94 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/dohle-io/dohle/broker/server"
+	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/internal/vfs"
+)
+
+// mostConnections returns how many connections leave enough of the files that the process may have open for its logs: without one, a log
+// directory goes offline.
+func mostConnections(files int64) int {
+	const logs = 5000
+	return int(min(files-min(files/2, logs), math.MaxInt32))
+}
+
+// limits returns the connection limits of the client listeners. The server calls it at each accept.
+func (b *Broker) limits() server.Limits {
+	view := b.configNow()
+	l := server.Limits{
+		MaxConnections: max(min(int(config.MaxConnections.Get(view)), mostConnections(vfs.OpenFileLimit())), 1),
+		MaxPerIP:       b.perIP.Load().of,
+		MaxRate:        max(int(config.MaxConnectionCreationRate.Get(view)), 1), // 0 lets one in a second, as in Kafka
+		RateWindows:    quotaWindows(view, config.QuotaWindowNum, config.QuotaWindowSizeSeconds),
+	}
+	l.ProtectedListener, _ = b.cfg.InterBrokerListener()
+	ofListeners := func(key config.Key[int32], least int) map[string]int {
+		most := map[string]int{}
+		for _, listener := range config.Listeners.Get(view) {
+			name, _, _ := strings.Cut(listener, "://")
+			if _, _, own := view.Lookup("listener.name." + strings.ToLower(name) + "." + key.Name()); own {
+				most[strings.ToUpper(name)] = max(int(key.Get(config.ListenerView(view, name))), least)
+			}
+		}
+		return most
+	}
+	l.MaxPerListener, l.MaxRatePerListener = ofListeners(config.MaxConnections, 0), ofListeners(config.MaxConnectionCreationRate, 1)
+	return l
+}
+
+// ipLimits say how many connections an address may have.
+type ipLimits struct {
+	others   int                // max.connections.per.ip
+	own      map[netip.Addr]int // max.connections.per.ip.overrides
+	resolved string             // the value that own was made of, if all its hosts were found
+}
+
+func (l *ipLimits) of(ip string) int {
+	addr, _ := netip.ParseAddr(ip) // what is no address has no limit of its own
+	if most, ok := l.own[addr.WithZone("")]; ok {
+		return most
+	}
+	return l.others
+}
+
+// lookupTimeout is how long the hosts of all overrides may take to resolve. The next image of the metadata waits for it.
+const lookupTimeout = 5 * time.Second
+
+// setIPLimits takes the limits of addresses from the configuration. As in Kafka, host names are resolved when the overrides change. The
+// error names the hosts that were not found; the other limits are in effect.
+func (b *Broker) setIPLimits(view config.View) (failed error) {
+	l := &ipLimits{others: int(config.MaxConnectionsPerIP.Get(view)), own: map[netip.Addr]int{}}
+	defer b.perIP.Store(l)
+	overrides := config.MaxConnectionsPerIPOverrides.Get(view)
+	if old := b.perIP.Load(); old != nil && overrides != "" && old.resolved == overrides {
+		l.own, l.resolved = old.own, overrides
+		return nil
+	}
+	ctx, cancel := clock.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	for host, most := range config.ConnectionOverrides(view) {
+		addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", cmp.Or(host, "localhost"))
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", config.MaxConnectionsPerIPOverrides.Name(), err))
+		}
+		for _, addr := range addrs {
+			l.own[addr.Unmap().WithZone("")] = most
+		}
+	}
+	if failed == nil {
+		l.resolved = overrides
+	}
+	return failed
+}
