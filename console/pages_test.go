@@ -84,6 +84,24 @@ func TestOpenTransactionsAreListedAndMarked(t *testing.T) {
 	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
 }
 
+func TestEveryAbortedTransactionOfInterleavedProducersIsMarked(t *testing.T) {
+	r := start(t, 1)
+	r.topic("orders", 1, 1)
+	producers := []*kgo.Client{r.client(kgo.TransactionalID("a")), r.client(kgo.TransactionalID("b"))}
+	for _, values := range [][]string{{"dropped", "kept"}, {"kept", "dropped"}, {"dropped", "dropped"}, {"dropped", "kept"}, {"kept", "kept"}} {
+		for i, producer := range producers {
+			require.NoError(t, producer.BeginTransaction())
+			r.write(producer, recordOf("orders", 0, "", values[i]))
+		}
+		for i, producer := range producers {
+			require.NoError(t, producer.EndTransaction(t.Context(), kgo.TransactionEndTry(values[i] == "kept")))
+		}
+	}
+	records := r.read("/topics/orders/0")
+	require.Equal(t, 5, strings.Count(records, "dropped aborted"), records)
+	require.NotContains(t, records, "kept aborted")
+}
+
 func TestReadingInTheConsoleIsNoMistakeOfAClient(t *testing.T) {
 	r := start(t, 1)
 	r.topic("orders", 1, 1)

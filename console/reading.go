@@ -28,9 +28,9 @@ type reading struct {
 	codecs *compress.Codecs
 	show   func(*entry, record.Batch, *record.Record) // makes a record readable; it must not keep its bytes
 
-	start, end int64           // offsets of the partition
-	stable     int64           // the last stable offset; MaxInt64 until the first fetch
-	aborted    map[int64]int64 // first offset of the aborted transaction, by producer id
+	start, end int64             // offsets of the partition
+	stable     int64             // the last stable offset; MaxInt64 until the first fetch
+	aborted    map[int64][]int64 // by producer id: the first offsets of aborted transactions whose marker has not been read yet
 }
 
 // entry is a record, or a batch that cannot be read.
@@ -87,11 +87,9 @@ func (r *reading) fetch(offset int64) ([]byte, error) {
 		if req.IsolationLevel == 1 { // otherwise Apache Kafka does not tell
 			r.stable = found.LastStableOffset
 		}
-		r.aborted = map[int64]int64{}
+		r.aborted = map[int64][]int64{}
 		for _, t := range found.AbortedTransactions {
-			if first, known := r.aborted[t.ProducerID]; !known || t.FirstOffset < first {
-				r.aborted[t.ProducerID] = t.FirstOffset
-			}
+			r.aborted[t.ProducerID] = append(r.aborted[t.ProducerID], t.FirstOffset)
 		}
 		if len(found.RecordBatches) > 0 || req.IsolationLevel == 0 || offset < r.stable {
 			return found.RecordBatches, nil
@@ -213,17 +211,18 @@ func (r *reading) records(stored record.Stored, from, to int64, limit int, newes
 
 func (r *reading) entry(b record.Batch, one *record.Record) entry {
 	e := entry{Offset: one.Offset, Time: one.Timestamp}
+	begun := func(first int64) bool { return first <= one.Offset }
 	if b.IsControl() {
 		kind, err := record.ParseControlKey(one.Key)
 		if err == nil {
 			e.Marker = kind.String()
 		}
 		if kind == record.ControlAbort {
-			delete(r.aborted, b.ProducerID())
+			r.aborted[b.ProducerID()] = slices.DeleteFunc(r.aborted[b.ProducerID()], begun)
 		}
 		return e
 	}
-	if first, aborted := r.aborted[b.ProducerID()]; aborted && b.IsTransactional() && first <= one.Offset {
+	if b.IsTransactional() && slices.ContainsFunc(r.aborted[b.ProducerID()], begun) {
 		e.Fate = "aborted"
 	} else if b.IsTransactional() && one.Offset >= r.stable {
 		e.Fate = "open"

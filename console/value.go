@@ -25,11 +25,11 @@ type header struct {
 }
 
 const (
-	shortKey    = 100 // characters in the list of records
-	shortValue  = 400
-	longest     = 256 << 10 // characters on the page of one record
-	mostHeaders = 100
-	deepest     = 100 // levels of JSON that are indented: each adds to the length of all lines within
+	shortKey        = 100 // characters in the list of records
+	shortValue      = 400
+	longest         = 256 << 10 // characters on the page of one record
+	mostHeaders     = 100
+	mostIndentation = 4 * longest // spaces that are added to JSON; with more it is shown as it is
 )
 
 // short returns the beginning of some bytes on one line.
@@ -46,7 +46,7 @@ func long(b []byte, as string) shown {
 	s := present(b, longest, dump)
 	if as != "text" && !s.Cut && s.Kind != "bytes" && json.Valid(b) {
 		s.Kind = "JSON"
-		if depth(b) <= deepest {
+		if indentation(b) <= mostIndentation {
 			var indented bytes.Buffer
 			if json.Indent(&indented, b, "", "  ") == nil {
 				s.Text = indented.String()
@@ -94,9 +94,9 @@ func spaced(digits string) string {
 	return b.String()
 }
 
-// depth is the number of levels in valid JSON.
-func depth(b []byte) (most int) {
-	level, quoted := 0, false
+// indentation is about the number of spaces that the lines of valid JSON begin with when it is indented.
+func indentation(b []byte) (spaces int64) {
+	level, quoted := int64(0), false
 	for i := 0; i < len(b); i++ {
 		switch c := b[i]; {
 		case quoted && c == '\\':
@@ -106,12 +106,14 @@ func depth(b []byte) (most int) {
 		case quoted:
 		case c == '{' || c == '[':
 			level++
-			most = max(most, level)
+			spaces += 4 * level // the next line, and the one that closes
+		case c == ',':
+			spaces += 2 * level
 		case c == '}' || c == ']':
 			level--
 		}
 	}
-	return most
+	return spaces
 }
 
 // headersOf returns the first headers of a record, and how many more there are.

@@ -39,6 +39,8 @@ func TestOnlyTheBeginningOfLongBytesIsShown(t *testing.T) {
 	require.True(t, s.Cut)
 	deep := strings.Repeat("[", 9000) + strings.Repeat("]", 9000)
 	require.Equal(t, deep, long([]byte(deep), "").Text, "to indent it would take a hundred megabytes")
+	wide := strings.Repeat("[", 50) + strings.Repeat("1,", 80_000) + "1" + strings.Repeat("]", 50)
+	require.Equal(t, len(wide), len(long([]byte(wide), "").Text))
 }
 
 func FuzzValues(f *testing.F) {
