@@ -73,8 +73,12 @@ func TestThePageSaysWhatClientsDid(t *testing.T) {
 	writer := connect(kgo.TransactionalID("t"), kgo.DefaultProduceTopic("orders"))
 	require.NoError(t, writer.BeginTransaction())
 	require.NoError(t, writer.ProduceSync(t.Context(), kgo.StringRecord("b")).FirstErr())
+	var none kadm.Offsets
+	none.AddOffset("orders", 0, -1, -1)
 
 	page := scrape()
+	require.NoError(t, admin.CommitAllOffsets(t.Context(), "idle", none))
+	require.NotContains(t, scrape(), `kafka_consumergroup_lag{consumergroup="idle"`)
 	for _, line := range []string{
 		`kafka_network_requestmetrics_errors_total{request="CreateTopics",error="TOPIC_ALREADY_EXISTS"} 1`,
 		`kafka_coordinator_group_groupmetadatamanager_numgroups 1`,

@@ -79,7 +79,7 @@ func (p *page) groups(ctx context.Context, b *broker.Broker) {
 		for tp, committed := range g.Committed {
 			number := strconv.Itoa(int(tp.Partition))
 			p.add(groupOffset, float64(committed), g.ID, tp.Topic, number)
-			if end, ok := ends[tp]; ok {
+			if end, ok := ends[tp]; ok && committed >= 0 { // a negative offset says that there is none
 				p.add(groupLag, float64(max(end-committed, 0)), g.ID, tp.Topic, number)
 			}
 		}

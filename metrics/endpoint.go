@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"github.com/dohle-io/dohle/broker"
 	"github.com/dohle-io/dohle/controller/quorum"
 	"github.com/dohle-io/dohle/internal/clock"
@@ -26,10 +24,10 @@ type Endpoint struct {
 }
 
 const (
-	headerTimeout = 10 * time.Second
-	idleTimeout   = 30 * time.Second
-	maxHeader     = 16 << 10
-	maxClients    = 100 // connections; they must not take the files that logs need
+	readTimeout  = 10 * time.Second
+	writeTimeout = time.Minute // the profiler adds the time that it is asked to measure
+	idleTimeout  = 30 * time.Second
+	maxHeader    = 16 << 10
 
 	// otherBrokers is how long other brokers may take to name the ends of their partitions; the lag in those is left out otherwise.
 	otherBrokers = time.Second
@@ -60,8 +58,9 @@ func Listen(on memnet.Net, address string, profiling bool, others http.Handler) 
 		// No command line: an --override in it may be a password.
 		pages.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	}
-	e.server = &http.Server{Handler: localNames(address, e.addr, pages), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader}
-	e.start(netutil.LimitListener(l, maxClients))
+	e.server = &http.Server{Handler: inTurn(localNames(address, e.addr, pages)), ConnState: new(places).changed,
+		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader}
+	e.start(l)
 	return e, nil
 }
 

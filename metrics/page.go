@@ -50,15 +50,16 @@ func appendValue(b []byte, value float64) []byte {
 // longestLabel bounds what a client can put into the page by the name of a group.
 const longestLabel = 249
 
+// appendLabel adds the value of a label. One that can't be shown whole ends in a hash, so that it stays a series of its own.
 func appendLabel(b []byte, value string) []byte {
-	if len(value) > longestLabel {
+	if len(value) > longestLabel || !utf8.ValidString(value) {
 		hash := fnv.New32a()
 		hash.Write([]byte(value))
-		value = fmt.Sprintf("%s…%08x", strings.ToValidUTF8(value[:longestLabel-11], ""), hash.Sum32())
+		value = fmt.Sprintf("%s…%08x", strings.ToValidUTF8(value[:min(len(value), longestLabel-11)], ""), hash.Sum32())
 	}
 	for i := range len(value) {
-		if c := value[i]; c >= utf8.RuneSelf || c == '\\' || c == '"' || c == '\n' {
-			return append(b, labelEscapes.Replace(strings.ToValidUTF8(value, "�"))...)
+		if c := value[i]; c == '\\' || c == '"' || c == '\n' {
+			return append(b, labelEscapes.Replace(value)...)
 		}
 	}
 	return append(b, value...)

@@ -3,6 +3,7 @@ package metrics
 import (
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -33,11 +34,13 @@ func TestNamesOfClientsCannotFloodOrBreakThePage(t *testing.T) {
 	p.add(groupMembers, 1, long)
 	p.add(groupMembers, 1, long+"x")
 	p.add(groupMembers, 1, "\xff\xfe")
+	p.add(groupMembers, 1, "\xfe\xff")
 	text := string(p.text())
 	require.Less(t, len(text), 1000)
 	lines := strings.Split(text, "\n")
 	require.NotEqual(t, lines[2], lines[3], "they stay different series")
-	require.Contains(t, text, `{consumergroup="�"}`)
+	require.NotEqual(t, lines[4], lines[5])
+	require.True(t, utf8.ValidString(text))
 	require.True(t, strings.HasPrefix(lines[2], `kafka_consumergroup_members{consumergroup="éé`))
 }
 
