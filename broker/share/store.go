@@ -21,7 +21,7 @@ func (p *partition) load() error {
 	p.m.o.State.Read(p.ctx, p.group.id, list)
 	stored, set := list[0], p.m.settings(p.group)
 	if stored.Err != nil {
-		return clientError("read", stored.Err)
+		return clientError(stored.Err)
 	}
 	floating := false
 	if stored.StartOffset == -1 {
@@ -127,7 +127,7 @@ func (p *partition) written(version uint64, write sharestate.Partition) error {
 		p.wakeLocked()
 		return nil
 	}
-	err := clientError("write", write.Err)
+	err := clientError(write.Err)
 	if errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(write.Err, kerr.UnknownServerError) {
 		p.work.send()
 	} else { // another leader has taken over, or the state was reset or deleted: only what is stored counts
@@ -136,8 +136,8 @@ func (p *partition) written(version uint64, write sharestate.Partition) error {
 	return err
 }
 
-// clientError returns the error that a member gets for one of the share coordinator, to a "read" or "write".
-func clientError(action string, err error) error {
+// clientError returns the error that a member gets for one of the share coordinator.
+func clientError(err error) error {
 	code := kerr.TypedErrorForCode(protocol.CodeOf(err))
 	switch code {
 	case kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.RequestTimedOut, kerr.NetworkException:
@@ -148,5 +148,5 @@ func clientError(action string, err error) error {
 	default:
 		code = kerr.UnknownServerError
 	}
-	return protocol.Errorf(code, "Error in %s state RPC. %s", action, *protocol.MessageOf(err))
+	return protocol.Errorf(code, "%s", *protocol.MessageOf(err))
 }

@@ -144,7 +144,8 @@ func TestAnotherBrokerIsAskedAgainOnlyForWhatMaySucceed(t *testing.T) {
 		r.Initialize(t.Context(), "g", p)
 		require.Equal(t, []int{2, 2, 1, 1}, sizes)
 		require.Equal(t, "SS", r.records())
-		require.EqualError(t, errors.Join(p[0].Err, p[1].Err, p[2].Err, p[3].Err), kerr.FencedStateEpoch.Error())
+		fenced := protocol.Errorf(kerr.FencedStateEpoch, "Error in initialize state RPC. %s", kerr.FencedStateEpoch.Description)
+		require.EqualError(t, errors.Join(p[0].Err, p[1].Err, p[2].Err, p[3].Err), fenced.Error())
 	})
 }
 

@@ -2,8 +2,10 @@ package sharestate
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,8 +61,29 @@ func (r *Router) Delete(ctx context.Context, group string, partitions []Partitio
 	r.do(ctx, Delete, group, partitions)
 }
 
-// do carries out an operation, and repeats it for the partitions whose errors may go away.
+// do carries out an operation, and repeats it for the partitions whose errors may go away. Errors get the messages that
+// clients of Apache Kafka see.
 func (r *Router) do(ctx context.Context, op *Operation, group string, partitions []Partition) {
+	r.repeat(ctx, op, group, partitions)
+	for i := range partitions {
+		p := &partitions[i]
+		if p.Err == nil {
+			continue
+		}
+		code, rpc := kerr.TypedErrorForCode(protocol.CodeOf(p.Err)), strings.Replace(op.action, "share group ", "", 1)
+		switch {
+		case errors.Is(p.Err, errNoCoordinator):
+		case r.retriable(p):
+			p.Err = protocol.Errorf(code, "Error in %s RPC. Exhausted max retries to complete %[1]s RPC without success.", rpc)
+		default:
+			p.Err = protocol.Errorf(code, "Error in %s RPC. %s", rpc, *protocol.MessageOf(p.Err))
+		}
+	}
+}
+
+var errNoCoordinator = protocol.Errorf(kerr.CoordinatorNotAvailable, "Error in find coordinator. Exhausted max retries to find coordinator without success.")
+
+func (r *Router) repeat(ctx context.Context, op *Operation, group string, partitions []Partition) {
 	if len(partitions) == 0 {
 		return
 	}
@@ -116,13 +139,16 @@ func (r *Router) send(ctx context.Context, broker int32, op *Operation, group st
 		r.Local.Do(ctx, op, group, partitions)
 		return
 	}
+	if broker == noBroker {
+		for i := range partitions {
+			partitions[i].Err = errNoCoordinator
+		}
+		return
+	}
 	places := make(map[Key]int, len(partitions))
 	for i := range partitions {
 		partitions[i].Err = kerr.CoordinatorNotAvailable
 		places[partitions[i].key("")] = i
-	}
-	if broker == noBroker {
-		return
 	}
 	ctx, cancel := clock.WithTimeout(ctx, config.ShareCoordinatorWriteTimeoutMs.Get(r.Local.o.Config)+networkTime)
 	defer cancel()

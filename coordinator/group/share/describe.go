@@ -8,6 +8,7 @@ import (
 
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/coordinator/group/membership"
+	"github.com/dohle-io/dohle/protocol"
 )
 
 // Describe answers a ShareGroupDescribe, with the groups in the order asked.
@@ -26,6 +27,9 @@ func (s *Service) Describe(ctx context.Context, by membership.Caller, req *kmsg.
 		if err != nil {
 			*out = kmsg.NewShareGroupDescribeResponseGroup()
 			out.ErrorCode, out.ErrorMessage = membership.Refused(err)
+			if kerr.IsRetriable(err) { // unlike for other groups, Kafka explains errors of the coordinator
+				out.ErrorMessage = protocol.MessageOf(err)
+			}
 		}
 		out.GroupID = id
 	}

@@ -37,8 +37,6 @@ func (s *Service) AlterOffsets(ctx context.Context, _ membership.Caller, req *km
 			err, exists := outcomes[unit{Topic: out.TopicID, Partition: p.Partition}]
 			if !exists {
 				err = kerr.UnknownTopicOrPartition
-			} else if code := kerr.TypedErrorForCode(protocol.CodeOf(err)); err != nil && !code.Retriable {
-				err = protocol.Errorf(code, "Error in initialize state RPC. %s", *protocol.MessageOf(err))
 			}
 			out.Partitions = append(out.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err)})
 		}
