@@ -385,6 +385,9 @@ func (sh *shard[M]) resignLocked() {
 		}
 		sh.deliverLocked(w, w.refuse(kerr.NotCoordinator))
 	}
+	for _, t := range sh.timers {
+		sh.forgetLocked(t)
+	}
 	var none M
 	sh.machine, sh.timers, sh.parked, sh.missed = none, nil, nil, nil
 }
@@ -413,14 +416,15 @@ func (sh *shard[M]) setTimerLocked(set Set) {
 	switch {
 	case t == nil && set.At.IsZero():
 		return
+	case set.At.IsZero():
+		sh.forgetLocked(t)
+		return
 	case t == nil:
 		t = &timer{shard: sh, name: set.Timer}
 		sh.timers[set.Timer] = t
 	}
 	t.at = set.At
-	if !set.At.IsZero() {
-		sh.all.timers.arm(t, set.At)
-	}
+	sh.all.timers.arm(t, set.At)
 }
 
 // fire handles a timer that the queue returned. The timer may have been moved or stopped since it was queued.
@@ -428,13 +432,10 @@ func (sh *shard[M]) fire(t *timer, now time.Time) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	switch {
-	case sh.state != active:
-	case t.at.IsZero():
-		sh.forgetLocked(t)
+	case sh.state != active, t.at.IsZero():
 	case t.at.After(now):
 		sh.all.timers.arm(t, t.at)
 	default:
-		t.at = time.Time{}
 		sh.forgetLocked(t)
 		sh.applyLocked(Turn{Now: now}, sh.machine.Expired(t.name, now))
 	}

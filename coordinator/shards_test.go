@@ -548,6 +548,22 @@ func TestTimerThatIsSetWhileItFires(t *testing.T) {
 	require.Empty(t, sh.timers)
 }
 
+func TestOnlyRunningTimersTakeMemory(t *testing.T) {
+	shards := NewShards(Options[*words]{})
+	sh, running := newShard(shards, 0, 5, &memLog{}), map[Timer]bool{}
+	for i := range int64(1000) {
+		set := Set{Timer: Timer{Kind: uint8(i % 17)}}
+		if delete(running, set.Timer); i%5 > 0 {
+			set.At, running[set.Timer] = time.Unix(i*7919%1000, 0), true // earlier or later than before
+		}
+		sh.setTimerLocked(set)
+		require.Len(t, sh.timers, len(running))
+		require.Len(t, shards.timers.queue, len(running))
+	}
+	sh.resign()
+	require.Empty(t, shards.timers.queue)
+}
+
 func TestUncommittedRecordsTimeOut(t *testing.T) {
 	bubble(t, func(r *rig) {
 		r.log.set(func() { r.log.hold = true })

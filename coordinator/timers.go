@@ -16,13 +16,14 @@ type timers struct {
 	wake  chan struct{} // one slot: the earliest entry changed
 }
 
-// timer is one timer of one shard. Fields other than at and queued never change.
+// timer is one timer of one shard. Fields other than at, queued and index never change.
 type timer struct {
 	shard anyShard
 	name  Timer
 
 	at     time.Time // guarded by the shard's lock; zero = not set
 	queued time.Time // guarded by timers.mu; zero = not in the queue
+	index  int       // in the queue; guarded by timers.mu
 }
 
 // anyShard is a shard of any machine type.
@@ -37,9 +38,10 @@ func (q *timers) arm(t *timer, at time.Time) {
 	if !t.queued.IsZero() && !at.Before(t.queued) {
 		return
 	}
-	first := len(q.queue) == 0 || at.Before(q.queue[0].at)
+	first := len(q.queue) == 0 || at.Before(q.queue[0].queued)
+	q.removeLocked(t)
 	t.queued = at
-	heap.Push(&q.queue, queuedTimer{at, t})
+	heap.Push(&q.queue, t)
 	if first {
 		select {
 		case q.wake <- struct{}{}:
@@ -48,11 +50,21 @@ func (q *timers) arm(t *timer, at time.Time) {
 	}
 }
 
-// forgetLocked removes a timer that is not set any more, unless a newer timer has its name.
-func (sh *shard[M]) forgetLocked(t *timer) {
-	if sh.timers[t.name] == t {
-		delete(sh.timers, t.name)
+func (q *timers) removeLocked(t *timer) {
+	if !t.queued.IsZero() {
+		heap.Remove(&q.queue, t.index)
+		t.queued = time.Time{}
 	}
+}
+
+// forgetLocked stops a timer and frees its memory at once: clients choose timeouts, of up to 24 days.
+func (sh *shard[M]) forgetLocked(t *timer) {
+	t.at = time.Time{}
+	delete(sh.timers, t.name)
+	q := &sh.all.timers
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.removeLocked(t)
 }
 
 // listTimers returns the timers that are set, the earliest first.
@@ -61,9 +73,7 @@ func (sh *shard[M]) listTimers() []Set {
 	defer sh.mu.Unlock()
 	list := make([]Set, 0, len(sh.timers))
 	for name, t := range sh.timers {
-		if !t.at.IsZero() {
-			list = append(list, Set{name, t.at})
-		}
+		list = append(list, Set{name, t.at})
 	}
 	slices.SortFunc(list, func(a, b Set) int {
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Member, b.Member))
@@ -78,34 +88,35 @@ func (q *timers) due(now time.Time, into []*timer) (list []*timer, next time.Tim
 	list = into[:0]
 	for len(q.queue) > 0 {
 		head := q.queue[0]
-		if head.at.After(now) {
-			return list, head.at
+		if head.queued.After(now) {
+			return list, head.queued
 		}
-		heap.Pop(&q.queue)
-		if head.t.queued.Equal(head.at) { // else an earlier entry of the same timer was handled
-			head.t.queued = time.Time{}
-			list = append(list, head.t)
-		}
+		q.removeLocked(head)
+		list = append(list, head)
 	}
 	return list, time.Time{}
 }
 
-type queuedTimer struct {
-	at time.Time
-	t  *timer
-}
-
 // timerQueue is a heap by time.
-type timerQueue []queuedTimer
+type timerQueue []*timer
 
 func (q timerQueue) Len() int           { return len(q) }
-func (q timerQueue) Less(i, j int) bool { return q[i].at.Before(q[j].at) }
-func (q timerQueue) Swap(i, j int)      { q[i], q[j] = q[j], q[i] }
-func (q *timerQueue) Push(x any)        { *q = append(*q, x.(queuedTimer)) }
+func (q timerQueue) Less(i, j int) bool { return q[i].queued.Before(q[j].queued) }
+
+func (q timerQueue) Swap(i, j int) {
+	q[i], q[j] = q[j], q[i]
+	q[i].index, q[j].index = i, j
+}
+
+func (q *timerQueue) Push(x any) {
+	t := x.(*timer)
+	t.index, *q = len(*q), append(*q, t)
+}
+
 func (q *timerQueue) Pop() any {
 	old := *q
 	last := old[len(old)-1]
-	old[len(old)-1] = queuedTimer{}
+	old[len(old)-1] = nil
 	*q = old[:len(old)-1]
 	return last
 }
