@@ -199,6 +199,9 @@ func (w *streamsWalk) step(g *walkedGroup) {
 		return
 	}
 	w.beats++
+	if want.ActiveTasks == nil && req.ActiveTasks != nil && (unordered(req.ActiveTasks) != unordered(got.ActiveTasks) || unordered(req.StandbyTasks) != unordered(got.StandbyTasks)) { // E7
+		got.ActiveTasks, got.StandbyTasks, got.WarmupTasks = nil, nil, nil
+	}
 	w.same(req, want, got)
 	if want.ErrorCode != 0 || want.MemberEpoch < 0 {
 		g.members[i] = nil

@@ -170,6 +170,42 @@ func TestAStaticMemberReturnsWithItsTaskOffsets(t *testing.T) {
 	require.Equal(t, offsets, streams.Describe(r.state.Partition, "g", false).Members[0].TaskOffsets)
 }
 
+func TestAStreamsGroupSettlesWhicheverAnswerIsLost(t *testing.T) {
+	for lost := range 8 {
+		r := newRig(t, streamsAtOnce)
+		r.topics(map[string]int32{"a": 4, "log": 4})
+		threads := []*streamsThread{r.streamsThread("a", "a"), r.streamsThread("b", "b")}
+		for i := range 12 {
+			if i == lost {
+				threads[i%2].send()
+			}
+			require.Zero(t, threads[i%2].beat().ErrorCode)
+		}
+		for _, s := range threads {
+			require.Len(t, s.tasks()[task.Active], 2, "answer %d", lost)
+			require.Nil(t, s.beat().ActiveTasks)
+		}
+	}
+}
+
+func TestTheDescriptionsOfAllGroupsAreBounded(t *testing.T) {
+	r := newRig(t, nil)
+	describe := func(group string) error {
+		s := r.streamsThread("a", "a")
+		s.next.Group = group
+		s.beat()
+		defer s.leave()
+		update := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: group, MemberID: "a"}
+		update.TopologyDescription.Subtopologies = []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: strings.Repeat("x", 3<<20)}}
+		return streams.KeepDescription(r.state.Partition, update)
+	}
+	require.NoError(t, describe("g"))
+	require.NoError(t, describe("g"))
+	require.ErrorIs(t, describe("h"), kerr.StreamsTopologyDescriptionUpdateFailed)
+	r.apply(0, coordinator.Result{Records: r.streamsGroup().Tombstones()})
+	require.NoError(t, describe("h"))
+}
+
 func TestShutdownEndsWithTheLastMember(t *testing.T) {
 	r := newRig(t, streamsAtOnce)
 	r.topics(map[string]int32{"a": 1, "log": 1})

@@ -30,6 +30,8 @@ type Partition struct {
 	Group       func(id string) Group // of any kind; nil if there is none
 	NewTopicsAt int64                 // offset of the newest image with new topics
 
+	DescriptionBytes int // memory that the topology descriptions of its streams groups take
+
 	topicHashes map[string]uint64
 }
 

@@ -43,6 +43,11 @@ func (o Owned[K]) within(h Holding[K]) bool {
 	return true
 }
 
+// DiffersFrom reports whether the member sent its partitions and they are not those of h.
+func (o Owned[K]) DiffersFrom(h Holding[K]) bool {
+	return o != nil && !equalAssignment(Sorted(o, func(t assign.Entry[K]) (K, []int32) { return t.Topic, t.Partitions }), h.Assignment())
+}
+
 // Step is what Reconcile needs to know besides the member.
 type Step[K Key[K]] struct {
 	TargetEpoch int32

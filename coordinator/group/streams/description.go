@@ -14,10 +14,15 @@ import (
 // inMemoryPlugin is the one store of topology descriptions that Apache Kafka ships.
 const inMemoryPlugin = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 
+// maxDescriptions is the memory for the descriptions of all groups. Each partition of __consumer_offsets has an equal part, but
+// at least maxKept.
+const maxDescriptions = 64 << 20
+
 // description has the sources, processors and sinks of a group's topology, for operators. It is kept in memory only; a new
 // coordinator asks a member for it again.
 type description struct {
 	sent  *kmsg.StreamsGroupDescribeResponseGroupTopologyDescription // nil = none yet
+	bytes int                                                        // of sent
 	asked time.Time
 	pause time.Duration // after asked, before a member is asked again
 }
@@ -65,8 +70,13 @@ func KeepDescription(p *membership.Partition, req *kmsg.StreamsGroupTopologyDesc
 	if g.topology != nil && req.TopologyEpoch != g.topology.Epoch {
 		return invalid("Topology epoch %d does not match the group's current topology epoch %d.", req.TopologyEpoch, g.topology.Epoch)
 	}
-	if protocol.MemoryOf(&req.TopologyDescription) > maxKept {
+	bytes := protocol.MemoryOf(&req.TopologyDescription)
+	if bytes > maxKept {
 		return membership.Refuse(kerr.StreamsTopologyDescriptionUpdateFailed, "A topology description must not take more than %d bytes.", maxKept)
+	}
+	total := p.DescriptionBytes - g.description.bytes + bytes
+	if total > max(maxKept, maxDescriptions/int(config.OffsetsTopicNumPartitions.Get(p.Config))) {
+		return membership.Refuse(kerr.StreamsTopologyDescriptionUpdateFailed, "The topology descriptions of other groups leave no room for this one.")
 	}
 	sent := &kmsg.StreamsGroupDescribeResponseGroupTopologyDescription{}
 	for _, s := range req.TopologyDescription.Subtopologies {
@@ -86,8 +96,15 @@ func KeepDescription(p *membership.Partition, req *kmsg.StreamsGroupTopologyDesc
 		}
 		sent.GlobalStores = append(sent.GlobalStores, kmsg.TopologyDescriptionGlobalStore{Source: nodes[0], Processor: nodes[1]})
 	}
-	g.description.sent = sent
+	g.description.sent, g.description.bytes, p.DescriptionBytes = sent, bytes, total
 	return nil
+}
+
+// Drop implements membership.Group.
+func (g *Group) Drop() {
+	g.Core.Drop()
+	g.Partition.DescriptionBytes -= g.description.bytes
+	g.description = description{}
 }
 
 // cleanNodes returns nodes with only the fields of their types, and without repeated names.

@@ -96,7 +96,7 @@ func (g *Group) Changed(old, m *member) {
 	}
 	g.setProgress(old.ID, progress{})
 	if g.Empty() { // it may stay for days, so it keeps only what Describe needs
-		g.Drop()
+		g.Core.Drop()
 		g.Topics, g.shutdownBy = membership.Subscriptions{}, ""
 		if g.configured != nil && g.configured.Problem != nil {
 			g.configured = nil

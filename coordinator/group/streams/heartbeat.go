@@ -231,13 +231,14 @@ func (b *beat) rebalance() error {
 	return nil
 }
 
-// answer tells the member its tasks if they have changed, and what else it must know.
+// answer tells the member its tasks if they have changed, and what else it must know. A member that reports other tasks is told
+// them again, unlike in Apache Kafka: the answer that had them may have been lost.
 func (b *beat) answer() error {
 	g, resp := b.g, &b.resp
 	resp.TaskOffsetIntervalMillis = int32(config.StreamsTaskOffsetIntervalMs.Get(b.config).Milliseconds())
 	resp.AcceptableRecoveryLag = config.StreamsAcceptableRecoveryLag.Get(b.config)
 	moved := !b.m.Assigned.Equal(b.old.Assigned)
-	if moved || b.req.MemberEpoch == 0 {
+	if moved || b.req.MemberEpoch == 0 || b.owned.DiffersFrom(b.m.Assigned) {
 		tasks := onWire(b.m.Assigned.Assignment())
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = tasks.ActiveTasks, tasks.StandbyTasks, tasks.WarmupTasks
 	}

@@ -15,7 +15,7 @@ func (g *Group) Replay(r record.Record) (deleted bool) {
 	case *record.StreamsGroupMetadataValue:
 		g.stored, g.Epoch, g.MetadataHash = *v, v.Epoch, v.MetadataHash
 	case *record.StreamsGroupTopologyValue:
-		g.Drop()
+		g.Core.Drop()
 		g.topology = topology.New(v)
 		if !g.Empty() {
 			g.watchTopics()
@@ -47,7 +47,7 @@ func (g *Group) replayTombstone(key record.Key) (deleted bool) {
 	case *record.StreamsGroupMetadataKey:
 		return true
 	case *record.StreamsGroupTopologyKey:
-		g.Drop()
+		g.Core.Drop()
 		g.topology = nil
 	case *record.StreamsGroupMemberMetadataKey:
 		g.Remove(k.MemberId)
