@@ -25,7 +25,7 @@ import (
 // COORDINATOR_LOAD_IN_PROGRESS, GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID,
 // FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED
 // Needs:     READ on GROUP, DESCRIBE on TOPIC
-// Differs from Kafka: E1 to E4, E6 and R10 in docs/divergence.md.
+// Differs from Kafka: E1 to E4, E6, E7 and R10 in docs/divergence.md.
 var streamsGroupHeartbeat = defineTable(0, 1, OnBroker, (*Dispatcher).streamsGroupHeartbeat)
 
 func (d *Dispatcher) streamsGroupHeartbeat(c *server.Ctx, req *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeartbeatResponse {
@@ -79,6 +79,10 @@ func mayDescribeAll(c *server.Ctx, topics []string) bool {
 	return !slices.ContainsFunc(topics, func(name string) bool { return !c.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, name) })
 }
 
+// maxStreamsCreations is how many missing topics one heartbeat handles; later heartbeats go on when those exist. A group
+// with thousands that can't be created must not keep the topics of others waiting.
+const maxStreamsCreations = maxFailed / 4
+
 // createForStreams requests the creation of a group's internal topics, and does not wait for it. It returns what the status of the
 // heartbeat must add: that the client may not create them, or why that has failed. A failure is retried after two heartbeat intervals.
 func (d *Dispatcher) createForStreams(c *server.Ctx, group string, topics []kmsg.CreateTopicsRequestTopic) string {
@@ -87,7 +91,7 @@ func (d *Dispatcher) createForStreams(c *server.Ctx, group string, topics []kmsg
 	n := creation{ctx: c.Detached(), given: map[string]kmsg.CreateTopicsRequestTopic{}, pause: 2 * interval}
 	mayAll := c.MayQuietly(kmsg.ACLOperationCreate, kmsg.ACLResourceTypeCluster, server.ClusterName)
 	var forbidden, failed []string
-	for _, t := range topics {
+	for _, t := range topics[:min(len(topics), maxStreamsCreations)] {
 		switch why := d.creations.failure(t.Topic, c.Now).why; {
 		case !mayAll && !c.May(kmsg.ACLOperationCreate, kmsg.ACLResourceTypeTopic, t.Topic):
 			forbidden = append(forbidden, t.Topic)

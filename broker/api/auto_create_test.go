@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/dohle-io/dohle/broker/server"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/metadata"
 )
@@ -52,4 +54,17 @@ func TestMetadataWaitsForTheTopicsItCreates(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTopicsThatCannotBeCreatedAreNotTriedWithEveryHeartbeat(t *testing.T) {
+	d, c := pictured(t, nil), &server.Ctx{Conn: &server.ConnState{}}
+	topics, failures := make([]kmsg.CreateTopicsRequestTopic, 12_000), map[string]failure{}
+	for i := range topics {
+		topics[i].Topic = fmt.Sprint("changelog-", i)
+		failures[topics[i].Topic] = failure{why: "too few brokers"}
+	}
+	d.createForStreams(c, "g", topics)
+	d.creations.done(d.creations.take()[0], failures, c.Now)
+	require.Contains(t, d.createForStreams(c, "g", topics), "too few brokers")
+	require.Empty(t, d.creations.take())
 }
