@@ -35,4 +35,7 @@ func (m *maker) streams(api string, fields map[string]any) {
 	if m.r.IntN(5) > 0 {
 		fields["ActiveTasks"], fields["StandbyTasks"], fields["WarmupTasks"] = []any{}, []any{}, []any{}
 	}
+	if epoch > 0 { // E7; TestStreamsGroupsRebalanceAsOnKafka compares members that report tasks
+		fields["ActiveTasks"], fields["StandbyTasks"], fields["WarmupTasks"] = nil, nil, nil
+	}
 }
