@@ -29,21 +29,6 @@ func (c *Coordinator) decide(ctx context.Context, id string, decide func(*member
 	return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), err)
 }
 
-// whileCoordinator implements share.Options.WhileCoordinator.
-func (c *Coordinator) whileCoordinator(ctx context.Context, id string, do func(context.Context) error) error {
-	leadership := c.shards.Leadership(c.PartitionFor(id))
-	if leadership == nil {
-		return kerr.NotCoordinator
-	}
-	both, cancel := context.WithCancel(leadership)
-	defer cancel()
-	defer context.AfterFunc(ctx, cancel)()
-	if err := do(both); both.Err() == nil {
-		return err
-	}
-	return kerr.NotCoordinator
-}
-
 // deleteShareState deletes what the share coordinator has stored for a group, if it is a share group.
 func (c *Coordinator) deleteShareState(ctx context.Context, id string) error {
 	is := false
