@@ -19,7 +19,7 @@ func (b *Broker) moveThreads() int {
 
 // moveReplicas does the moves between log directories, one after the other.
 func (b *Broker) moveReplicas(ctx context.Context) error {
-	for {
+	for ctx.Err() == nil {
 		if move := b.replicas.NextMove(); move != nil {
 			b.moveReplica(ctx, move)
 			move.Release()
@@ -28,9 +28,9 @@ func (b *Broker) moveReplicas(ctx context.Context) error {
 		select {
 		case <-b.replicas.Moves():
 		case <-ctx.Done():
-			return ctx.Err()
 		}
 	}
+	return ctx.Err()
 }
 
 // moveReplica copies a replica until its copy has taken over, at most as fast as replica.alter.log.dirs.io.max.bytes.per.second

@@ -23,8 +23,9 @@ type disk struct {
 	Full     bool // clients cannot write there
 	Cordoned bool // it gets no new replicas
 	Replicas int
-	Logs     int64 // bytes of them
-	Size     int64 // of the file system, in bytes; -1 = unknown
+	Arriving string // a topic with a replica that moves here from another directory
+	Logs     int64  // bytes of them
+	Size     int64  // of the file system, in bytes; -1 = unknown
 	Free     int64
 }
 
@@ -82,6 +83,9 @@ func (v *visit) disksOf(dirs map[int32]*kmsg.DescribeLogDirsResponse) (list []di
 				row.Replicas += len(t.Partitions)
 				for _, p := range t.Partitions {
 					row.Logs += p.Size
+					if p.IsFuture {
+						row.Arriving = t.Topic
+					}
 				}
 			}
 			list = append(list, row)

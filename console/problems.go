@@ -163,6 +163,9 @@ func (s *situation) fullDisks() (list []problem) {
 		case d.Full:
 			list = append(list, problem{What: fmt.Sprintf("The disk of log directory %s of broker %d is full: producers are refused there, and offsets and groups too once no byte or inode is left.", d.Path, d.Broker),
 				Do: "Delete topics, lower retention.ms or retention.bytes of large ones, or enlarge the disk. Producers go on by themselves then."})
+			if d.Arriving != "" {
+				list[len(list)-1].Do += " A replica of " + d.Arriving + " is moving there and waits too: kafka-reassign-partitions.sh --cancel frees its space."
+			}
 		}
 	}
 	return list

@@ -115,7 +115,7 @@ func (s *Store) CancelMove(tp protocol.TopicPartition) error {
 }
 
 // CopyFrom copies the next records of l to its future log f. It first removes from f what l does not have any more after
-// a truncation. It returns the number of bytes copied; 0 when f has everything.
+// a truncation. It returns the number of bytes copied; 0 when f has everything. It does not take the reserve of f's disk.
 func (f *Log) CopyFrom(l *Log) (int, error) {
 	f.setConfig(l.cfg.Load())
 	var b []byte
@@ -127,6 +127,9 @@ func (f *Log) CopyFrom(l *Log) (int, error) {
 		end = v.end()
 		return err
 	})
+	if err == nil && len(b) > 0 {
+		err = f.Admit(len(b))
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -235,12 +235,16 @@ func (s *Store) Create(tp protocol.TopicPartition, topicID protocol.UUID, cfg Lo
 }
 
 // Emptiest returns the online directory with the fewest logs of those that are allowed, the first one if none is, and nil
-// if none is online.
+// if none is online. One whose disk is full comes last.
 func (s *Store) Emptiest(allowed func(*Dir) bool) (best *Dir) {
+	dirs := slices.DeleteFunc(slices.Clone(s.dirs), func(d *Dir) bool { return !d.Online() || !allowed(d) })
+	if withSpace := slices.DeleteFunc(slices.Clone(dirs), func(d *Dir) bool { return len(dirs) > 1 && d.Full() }); len(withSpace) > 0 {
+		dirs = withSpace
+	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for _, d := range s.dirs {
-		if d.Online() && allowed(d) && (best == nil || d.hosted < best.hosted) {
+	for _, d := range dirs {
+		if best == nil || d.hosted < best.hosted {
 			best = d
 		}
 	}

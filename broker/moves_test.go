@@ -1,0 +1,62 @@
+package broker_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/dohle-io/dohle/internal/memnet"
+	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/protocol"
+)
+
+// fullDisk has no more space in /b than is reserved, as long as full is set.
+type fullDisk struct {
+	vfs.FS
+	full atomic.Bool
+}
+
+func (d *fullDisk) Usage(dir string) (size, free int64, err error) {
+	if dir == "/b" && d.full.Load() {
+		return 1 << 40, 1 << 20, nil
+	}
+	return 1 << 40, 1 << 39, nil
+}
+
+func TestAMoveThatWaitsLetsTheBrokerStopAndGoesOnAfterwards(t *testing.T) {
+	const rate = "replica.alter.log.dirs.io.max.bytes.per.second"
+	for _, waitsFor := range []string{"space", "its throttle"} {
+		synctest.Test(t, func(t *testing.T) {
+			disk, static, tp := &fullDisk{FS: vfs.NewMem()}, map[string]string{"log.dirs": "/a,/b", "dohle.disk.reserve.bytes": "1000000000"}, protocol.TopicPartition{Topic: "t"}
+			disk.full.Store(true)
+			n, err := start(t, memnet.New(), disk, static)
+			require.NoError(t, err)
+			id, err := n.createTopic("t", 4)
+			require.NoError(t, err)
+			for range 3 {
+				_, err = n.produce("t", id, 0, -1, -1, -1, []string{strings.Repeat("x", 600_000)})
+				require.NoError(t, err)
+			}
+			require.Len(t, replicasBy(t, n, "/a"), 4, "none is placed on the full disk")
+			if waitsFor != "space" {
+				disk.full.Store(false)
+				require.NoError(t, n.alterBroker(rate, "1000"))
+			}
+			require.NoError(t, n.b.Replicas().MoveTo(tp, "/b"))
+			time.Sleep(5 * time.Second)
+			require.Len(t, replicasBy(t, n, "/a"), 4, waitsFor)
+			require.NoError(t, n.stop())
+
+			n, err = start(t, memnet.New(), disk, static)
+			require.NoError(t, err)
+			disk.full.Store(false)
+			require.NoError(t, n.alterBroker(rate, ""))
+			time.Sleep(5 * time.Second)
+			require.Len(t, replicasBy(t, n, "/a"), 3, waitsFor)
+		})
+	}
+}
