@@ -1,13 +1,17 @@
 package metrics
 
 import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
 	"github.com/dohle-io/dohle/broker/telemetry"
 )
 
 // clients adds the metrics that clients push to the broker. They are in no table: clients name them.
 func (p *page) clients(r *telemetry.Receiver) {
 	all := r.Clients()
-	p.pushed = map[string][]byte{}
 	cut := 0.0
 	for _, c := range all {
 		cut += truth(c.Cut)
@@ -16,21 +20,43 @@ func (p *page) clients(r *telemetry.Receiver) {
 		}
 		client := appendPair([]byte{'{'}, "client_id", c.ID)
 		client = appendPair(client, "client_instance_id", c.Instance.String())
-		p.push("kafka_client_info", 1, client, append([]telemetry.Label{{Name: "client_software_name", Value: c.SoftwareName},
-			{Name: "client_software_version", Value: c.SoftwareVersion}, {Name: "client_source_address", Value: c.Address}}, c.Attributes...))
-		for _, s := range c.Series {
-			p.push(s.Name, s.Value, client, s.Labels)
+		about := append([]telemetry.Label{{Name: "client_software_name", Value: c.SoftwareName},
+			{Name: "client_software_version", Value: c.SoftwareVersion}, {Name: "client_source_address", Value: c.Address}}, c.Attributes...)
+		p.pushed = append(p.pushed, pushed{&client, &telemetry.Series{Name: telemetry.InfoName, Labels: about, Value: 1}})
+		for i := range c.Series {
+			p.pushed = append(p.pushed, pushed{&client, &c.Series[i]})
 		}
 	}
 	p.add(clientInstances, float64(len(all)))
 	p.add(clientsCut, cut)
 }
 
-// push adds a sample with the labels in client, which are not closed yet, and more.
-func (p *page) push(name string, value float64, client []byte, labels []telemetry.Label) {
-	b := append(append(p.pushed[name], name...), client...)
-	for _, l := range labels {
-		b = appendPair(b, l.Name, l.Value)
+// pushed is a series of a client. There may be very many, so its text is made only when it is written.
+type pushed struct {
+	client *[]byte // the labels that say which client it is, not closed yet
+	*telemetry.Series
+}
+
+// writePushed writes the series of clients, sorted by name, until w fails.
+func (p *page) writePushed(w io.Writer) {
+	slices.SortFunc(p.pushed, func(a, b pushed) int { return strings.Compare(a.Name, b.Name) })
+	var b []byte
+	for i, s := range p.pushed {
+		b = b[:0]
+		if i == 0 || s.Name != p.pushed[i-1].Name {
+			kind := gauge
+			if strings.HasSuffix(s.Name, "_total") {
+				kind = counter
+			}
+			b = fmt.Appendf(b, "# TYPE %s %s\n", s.Name, kind)
+		}
+		b = append(append(b, s.Name...), *s.client...)
+		for _, l := range s.Labels {
+			b = appendPair(b, l.Name, l.Value)
+		}
+		b = appendValue(append(b, '}'), s.Value)
+		if _, err := w.Write(b); err != nil {
+			return
+		}
 	}
-	p.pushed[name] = appendValue(append(b, '}'), value)
 }

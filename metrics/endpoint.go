@@ -82,7 +82,7 @@ func (e *Endpoint) metrics(w http.ResponseWriter, r *http.Request) {
 	}
 	p.process()
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	_, _ = w.Write(p.text())
+	p.write(w)
 }
 
 func (p *page) node(ctx context.Context, b *broker.Broker) {

@@ -3,8 +3,8 @@ package metrics
 import (
 	"fmt"
 	"hash/fnv"
-	"maps"
-	"slices"
+	"io"
+	"math"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -13,7 +13,7 @@ import (
 // page collects samples by metric, and writes them in Prometheus' text format (version 0.0.4).
 type page struct {
 	samples [metricCount][]byte
-	pushed  map[string][]byte // samples of the metrics that clients push, by name
+	pushed  []pushed
 }
 
 // add adds a sample with the values of its labels, in their order; without the last ones for a series about all.
@@ -44,7 +44,11 @@ func appendPair(b []byte, name, value string) []byte {
 }
 
 func appendValue(b []byte, value float64) []byte {
-	return append(strconv.AppendFloat(append(b, ' '), value, 'f', -1, 64), '\n')
+	format := byte('f')
+	if size := math.Abs(value); size < 1e-9 || size > 1e20 { // or there may be hundreds of digits
+		format = 'g'
+	}
+	return append(strconv.AppendFloat(append(b, ' '), value, format, -1, 64), '\n')
 }
 
 // longestLabel bounds what a client can put into the page by the name of a group.
@@ -67,22 +71,15 @@ func appendLabel(b []byte, value string) []byte {
 
 var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
-func (p *page) text() []byte {
-	var all []byte
+// write writes the page. An error means that the reader has gone.
+func (p *page) write(w io.Writer) {
 	for m, samples := range p.samples {
 		if len(samples) > 0 {
-			all = fmt.Appendf(all, "# HELP %s %s\n# TYPE %s %s\n", Table[m].Name, Table[m].Help, Table[m].Name, Table[m].Kind)
-			all = append(all, samples...)
+			fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", Table[m].Name, Table[m].Help, Table[m].Name, Table[m].Kind)
+			_, _ = w.Write(samples)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.pushed)) {
-		kind := gauge
-		if strings.HasSuffix(name, "_total") {
-			kind = counter
-		}
-		all = append(fmt.Appendf(all, "# TYPE %s %s\n", name, kind), p.pushed[name]...)
-	}
-	return all
+	p.writePushed(w)
 }
 
 func truth(b bool) float64 {

@@ -1,12 +1,25 @@
 package metrics
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
+
+func (p *page) text() []byte {
+	var all bytes.Buffer
+	p.write(&all)
+	return all.Bytes()
+}
+
+func TestNoNumberIsLong(t *testing.T) {
+	for value, text := range map[float64]string{0: " 0\n", 5e-324: " 5e-324\n", -1e300: " -1e+300\n"} {
+		require.Equal(t, text, string(appendValue(nil, value)))
+	}
+}
 
 func TestAPageIsPrometheusText(t *testing.T) {
 	var p page

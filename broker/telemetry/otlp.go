@@ -133,7 +133,9 @@ func (p *push) metric(metric []byte, wanted []string) error {
 			return err
 		}
 	}
-	s.Name = seriesName(name, s.sum)
+	if s.Name = seriesName(name, s.sum); s.Name == InfoName {
+		return nil
+	}
 	return each(points, 1, func(point []byte) error { return p.point(s, point) })
 }
 
@@ -196,7 +198,7 @@ func appendLabel(labels []Label, attribute []byte) (_ []Label, ok bool, err erro
 		}
 		return nil
 	})
-	if l.Name == "" || slices.Contains(ownLabels, l.Name) {
+	if l.Name == "" || l.Value == "" || slices.Contains(ownLabels, l.Name) { // to Prometheus an empty label is none
 		return labels, true, err
 	}
 	if len(labels) >= maxLabels || len(l.Name) > maxName || len(l.Value) > maxLabel {

@@ -63,8 +63,8 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		before, bytes, _ := merge(nil, p, maxClientBytes)
-		after, again, _ := merge(before, p, maxClientBytes)
+		before, bytes, _ := merge(nil, p, "", maxClientBytes)
+		after, again, _ := merge(before, p, "", maxClientBytes)
 		if bytes != again || len(before) != len(after) || bytes > maxClientBytes {
 			t.Fatalf("%d series of %d bytes became %d of %d", len(before), bytes, len(after), again)
 		}

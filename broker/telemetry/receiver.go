@@ -141,21 +141,25 @@ func (r *Receiver) accept(id protocol.UUID, c Client, req *kmsg.PushTelemetryReq
 }
 
 // findLocked returns the instance with this id, which now belongs to the client's connection. It is a new one if the subscriptions have
-// changed since the last request.
+// changed since the last request; its series go on if it is still asked for the same metrics.
 func (r *Receiver) findLocked(id protocol.UUID, c Client, now time.Time) *instance {
 	if before, ok := r.connections[c.Connection]; ok && before != id {
 		r.forgetLocked(before)
 	}
 	in := r.instances[id]
-	if in != nil && (in.version != r.version || now.After(in.silent)) {
+	if old := in; old == nil || old.version != r.version || now.After(old.silent) {
 		r.forgetLocked(id)
-		in = nil
-	}
-	if in == nil {
 		in = &instance{Subscription: r.subscriptionLocked(id, c), version: r.version}
 		r.instances[id] = in
+		if old != nil && !now.After(old.silent) && slices.Equal(old.Metrics, in.Metrics) {
+			in.client = old.client
+			r.keepLocked(in, push{attributes: old.attributes, series: old.series, cut: old.cut})
+		}
 	} else if in.client.Connection != c.Connection {
 		delete(r.connections, in.client.Connection)
+	}
+	if len(in.series) > 0 {
+		c.ID = in.client.ID // their size was counted with it
 	}
 	in.client = c.kept()
 	r.connections[c.Connection] = id
@@ -173,7 +177,7 @@ func (r *Receiver) forgetLocked(id protocol.UUID) {
 
 func (r *Receiver) keepLocked(in *instance, p push) {
 	r.bytes -= in.bytes
-	in.series, in.bytes, in.cut = merge(in.series, p, min(maxClientBytes, maxBytes-r.bytes))
+	in.series, in.bytes, in.cut = merge(in.series, p, in.client.ID, min(maxClientBytes, maxBytes-r.bytes))
 	r.bytes += in.bytes
 	in.attributes = p.attributes
 }

@@ -211,10 +211,24 @@ func TestSeriesGoWithTheirClient(t *testing.T) {
 	})
 }
 
+func TestSumsGoOnWhenTheSubscriptionsOfOthersChange(t *testing.T) {
+	r := subscribed(t)
+	for _, other := range []string{"a", "b", "c"} {
+		r.Set(resourcesOf(t, "all metrics=own", other+" metrics=x match=client_id=nobody"))
+		s, err := r.Subscribe(one, billing)
+		require.NoError(t, err)
+		require.NoError(t, r.Push(billing, pushOf(s, one, sum("own.calls", delta, 5))))
+	}
+	require.EqualValues(t, 15, r.Clients()[0].Series[0].Value)
+	r.Disconnected(billing.Connection)
+	require.Zero(t, r.bytes)
+}
+
 func TestHostilePushesKeepLittle(t *testing.T) {
 	r := subscribed(t, "all metrics=* interval.ms=100")
 	long := strings.Repeat("x", 1000)
-	many := [][]byte{gauge(long, 1), gauge("a", 1, long, "v"), gauge("a", 1, "l", long), gauge("", 1), gauge("ok", 1, "__name__", "up", "0", "", "client_id", "other")}
+	many := [][]byte{gauge(long, 1), gauge("a", 1, long, "v"), gauge("a", 1, "l", long), gauge("", 1), gauge("info", 1),
+		gauge("a.ok", 1, "__name__", "up", "empty", "", "0", "", "client_id", "other")}
 	for i := range 6_000 {
 		many = append(many, gauge(fmt.Sprint("m.", i), 1))
 	}
@@ -230,13 +244,15 @@ func TestHostilePushesKeepLittle(t *testing.T) {
 	first := r.Clients()[0]
 	require.LessOrEqual(t, len(first.ID), maxLabel)
 	require.True(t, first.Cut)
+	require.Less(t, len(first.Series)*len(first.ID), maxClientBytes)
 	var ok []Series
 	for _, s := range first.Series {
-		if s.Name == "kafka_client_ok" {
+		require.NotEqual(t, InfoName, s.Name)
+		if s.Name == "kafka_client_a_ok" {
 			ok = append(ok, s)
 		}
 	}
-	require.Equal(t, []Series{{Name: "kafka_client_ok", Labels: []Label{{"name__", "up"}}, Value: 1}}, ok)
+	require.Equal(t, []Series{{Name: "kafka_client_a_ok", Labels: []Label{{"name__", "up"}}, Value: 1}}, ok)
 }
 
 func TestManyClientsPushAtOnce(t *testing.T) {

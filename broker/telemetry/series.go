@@ -25,6 +25,9 @@ const (
 	maxLabels  = 32
 )
 
+// InfoName is the name of the series that describes a client. Clients cannot push it.
+const InfoName = namePrefix + "info"
+
 // seriesName is the name of a metric for Prometheus. Sums end in _total there.
 func seriesName(metric string, sum bool) string {
 	name := namePrefix + underscored(strings.TrimPrefix(metric, "org.apache.kafka."))
@@ -69,11 +72,11 @@ func (s *Series) size() int {
 }
 
 // merge returns the series of a client after a push: the pushed gauges, and all sums, which go on from where they were. Both lists are
-// sorted. What does not fit into room bytes is left out.
-func merge(before []Series, p push, room int) (after []Series, bytes int, cut bool) {
+// sorted. What does not fit into room bytes is left out. The client's id counts for each series, because each is shown with it.
+func merge(before []Series, p push, clientID string, room int) (after []Series, bytes int, cut bool) {
 	cut = p.cut
 	keep := func(s Series) {
-		size := s.size()
+		size := s.size() + len(clientID)
 		if bytes+size > room {
 			cut = true
 			return
