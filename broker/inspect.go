@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,23 +54,27 @@ func (b *Broker) Quorum() *quorum.Node { return b.quorum }
 // Uncreated returns why this broker has just failed to create an internal topic, or "", and what helps, if that is known.
 func (b *Broker) Uncreated(topic string) (why, help string) { return b.dispatcher.Uncreated(topic) }
 
-// EndOffsets returns the high watermarks of partitions. Those without a replica here are asked of their leaders; what nobody answers
-// before ctx ends is left out.
+// EndOffsets returns the high watermarks of partitions. Those without a replica here that is in sync are asked of their leaders; what
+// nobody answers before ctx ends is left out.
 func (b *Broker) EndOffsets(ctx context.Context, wanted map[protocol.TopicPartition]bool) map[protocol.TopicPartition]int64 {
 	ends, elsewhere := map[protocol.TopicPartition]int64{}, map[int32][]protocol.TopicPartition{}
 	v := b.replicas.View()
 	for tp := range wanted {
-		if p, err := v.ByName(tp.Topic).Partition(tp.Partition); err == nil && p.Log() != nil {
+		registered := v.Image.Topics.ByName(tp.Topic).Partition(tp.Partition)
+		if registered == nil {
+			continue
+		}
+		if p, err := v.ByName(tp.Topic).Partition(tp.Partition); err == nil && p.Log() != nil && slices.Contains(registered.ISR, b.cfg.NodeID()) {
 			ends[tp] = p.Offset(replica.HighWatermark)
-		} else if registered := v.Image.Topics.ByName(tp.Topic).Partition(tp.Partition); registered != nil && registered.Leader >= 0 {
+		} else if registered.Leader >= 0 {
 			elsewhere[registered.Leader] = append(elsewhere[registered.Leader], tp)
 		}
 	}
+	requests := map[int32]kmsg.Request{}
 	for leader, list := range elsewhere {
-		resp, err := b.Ask(ctx, leader, listEnds(list))
-		if err != nil {
-			continue
-		}
+		requests[leader] = listEnds(list)
+	}
+	for _, resp := range b.AskEach(ctx, requests) {
 		for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode == 0 {

@@ -602,3 +602,22 @@ func (b *Broker) catchUp(ctx context.Context) error {
 }
 
 const catchUpRetry = 20 * time.Millisecond
+
+// AskEach is Ask for several brokers at the same time, so that one that hangs takes no time from the others. It returns the responses of
+// those that have answered.
+func (b *Broker) AskEach(ctx context.Context, requests map[int32]kmsg.Request) map[int32]kmsg.Response {
+	var all sync.WaitGroup
+	var mu sync.Mutex
+	responses := map[int32]kmsg.Response{}
+	for to, req := range requests {
+		all.Go(func() {
+			if resp, err := b.Ask(ctx, to, req); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				responses[to] = resp
+			}
+		})
+	}
+	all.Wait()
+	return responses
+}

@@ -1,11 +1,13 @@
 package console
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/controller/quorum"
+	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -24,22 +26,17 @@ func (v *visit) serving() (ids []int32) {
 	return ids
 }
 
-// ask sends requests to brokers, all at the same time, and returns the responses by broker. The page names those that do not answer.
+// ask sends requests to brokers, all at the same time, and returns the responses by broker. The page names those that do not answer,
+// and does not ask them again. Each call has its own time limit: waiting for one broker must not make others seem silent later.
 func ask[P kmsg.Response](v *visit, requests map[int32]kmsg.Request) map[int32]P {
-	to := make([]int32, 0, len(requests))
-	for id := range requests {
-		to = append(to, id)
-	}
-	slices.Sort(to)
-	responses := make([]kmsg.Response, len(to))
-	each(len(to), func(i int) {
-		responses[i], _ = v.b.Ask(v.ctx, to[i], requests[to[i]]) // nil with an error
-	})
-	answers := map[int32]P{}
-	for i, id := range to {
-		if answer, ok := responses[i].(P); ok {
+	maps.DeleteFunc(requests, func(id int32, _ kmsg.Request) bool { return slices.Contains(v.silent, id) })
+	ctx, cancel := clock.WithTimeout(v.request, patience)
+	defer cancel()
+	responses, answers := v.b.AskEach(ctx, requests), map[int32]P{}
+	for _, id := range slices.Sorted(maps.Keys(requests)) {
+		if answer, ok := responses[id].(P); ok {
 			answers[id] = answer
-		} else if !slices.Contains(v.silent, id) {
+		} else {
 			v.silent = append(v.silent, id)
 		}
 	}

@@ -107,11 +107,12 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // visit is one request for a page.
 type visit struct {
 	*Console
-	ctx   context.Context // ends when patience does
-	b     *broker.Broker
-	now   time.Time // of the node
-	path  func(name string) string
-	query url.Values
+	request context.Context // ends when the browser has gone
+	ctx     context.Context // ends when patience does
+	b       *broker.Broker
+	now     time.Time // of the node
+	path    func(name string) string
+	query   url.Values
 
 	silent []int32 // brokers that did not answer
 }
@@ -162,7 +163,7 @@ func (c *Console) fill(f *frame, r *http.Request, p *page) (err error) {
 	}
 	ctx, cancel := clock.WithTimeout(r.Context(), patience)
 	defer cancel()
-	v := &visit{Console: c, ctx: ctx, b: b, now: f.Now, path: r.PathValue, query: f.query}
+	v := &visit{Console: c, request: r.Context(), ctx: ctx, b: b, now: f.Now, path: r.PathValue, query: f.query}
 	f.Content, err = p.content(v)
 	f.Silent = v.silent
 	return err

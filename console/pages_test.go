@@ -19,6 +19,7 @@ import (
 
 	"github.com/dohle-io/dohle/broker"
 	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/control"
 	"github.com/dohle-io/dohle/internal/memnet"
 	"github.com/dohle-io/dohle/internal/vfs"
 )
@@ -100,6 +101,24 @@ func TestEveryAbortedTransactionOfInterleavedProducersIsMarked(t *testing.T) {
 	records := r.read("/topics/orders/0")
 	require.Equal(t, 5, strings.Count(records, "dropped aborted"), records)
 	require.NotContains(t, records, "kept aborted")
+}
+
+func TestABrokerThatHangsIsWaitedForOnceAndNoOtherIsBlamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, 3)
+		r.topic("orders", 3, 1)
+		r.control.Intercept(func(req *control.Request) control.Reaction {
+			if req.Broker == 3 {
+				return control.Pass().After(5 * patience)
+			}
+			return control.Pass()
+		}, false)
+		for _, path := range []string{"/topics", "/topics/orders", "/groups", "/transactions", "/disks"} {
+			began := time.Now()
+			require.Contains(t, r.read(path), "No answer from broker 3", path)
+			require.Less(t, time.Since(began), 2*patience, path)
+		}
+	})
 }
 
 func TestReadingInTheConsoleIsNoMistakeOfAClient(t *testing.T) {

@@ -79,6 +79,7 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 		// The high watermark of this response is ignored: it may lie in what is truncated (KAFKA-14704).
 		return false, p.log.TruncateTo(p.commonEnd(f.Diverging))
 	}
+	defer func() { p.behind.Store(max(f.HighWatermark-p.log.LogEndOffset(), 0)) }() // also when the disk is full
 	if records := upToEpoch(f.Records, at.LeaderEpoch); len(records) > 0 {
 		if err := p.appendOrRestart(records, f.LogStart); err != nil {
 			return false, err
@@ -89,7 +90,6 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 		moved = true
 	}
 	p.compared.Store(at.LeaderEpoch)
-	p.behind.Store(max(f.HighWatermark-p.log.LogEndOffset(), 0))
 	moved = p.log.UpdateHighWatermark(f.HighWatermark) || moved
 	if f.LogStart > p.log.LogStartOffset() && f.LogStart <= p.log.HighWatermark() {
 		return true, p.log.IncrementLogStartOffset(f.LogStart)

@@ -121,6 +121,10 @@ func TestAFollowerKnowsWhatItLacks(t *testing.T) {
 	require.EqualValues(t, 7, p.Lag())
 	require.NoError(t, p.AppendFetched(following(t, p), fetched(t, 5, 7, 0)))
 	require.Zero(t, p.Lag())
+	refused := fetched(t, 4, 3, 4)
+	refused.HighWatermark = 20
+	require.Error(t, p.AppendFetched(following(t, p), refused))
+	require.EqualValues(t, 8, p.Lag())
 }
 
 func TestResponseToAnotherPositionIsIgnored(t *testing.T) {
