@@ -50,13 +50,19 @@ func LogConfig(v config.View) storage.LogConfig {
 
 // CleanerConfig are the log.cleaner.* keys of a broker.
 func CleanerConfig(v config.View) storage.CleanerConfig {
+	number := func(key config.Key[float64]) float64 { // Kafka accepts NaN, with which a configuration would not equal itself
+		if n := key.Get(v); !math.IsNaN(n) {
+			return n
+		}
+		return key.Get(config.Defaults())
+	}
 	return storage.CleanerConfig{
 		Enabled:           config.LogCleanerEnable.Get(v),
 		Threads:           int(config.LogCleanerThreads.Get(v)),
 		DedupeBytes:       config.LogCleanerDedupeBufferSize.Get(v),
-		LoadFactor:        config.LogCleanerIOBufferLoadFactor.Get(v),
+		LoadFactor:        number(config.LogCleanerIOBufferLoadFactor),
 		IOBufferBytes:     int(config.LogCleanerIOBufferSize.Get(v)),
-		MaxBytesPerSecond: config.LogCleanerIOMaxBytesPerSecond.Get(v),
+		MaxBytesPerSecond: number(config.LogCleanerIOMaxBytesPerSecond),
 		Backoff:           config.LogCleanerBackoffMs.Get(v),
 	}
 }

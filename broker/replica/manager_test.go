@@ -592,3 +592,8 @@ func TestClientsReadFromAFollowerInTheirRack(t *testing.T) {
 	r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Isr = []int32{1, 2} })
 	require.EqualValues(t, 2, nearest("b", 1), "only those in sync")
 }
+
+func TestTheCleanerTakesTheDefaultForNaN(t *testing.T) {
+	set := map[string]string{"log.cleaner.io.buffer.load.factor": "NaN", "log.cleaner.io.max.bytes.per.second": "NaN"}
+	require.Equal(t, CleanerConfig(config.Defaults()), CleanerConfig(config.BrokerView(config.Defaults(), set, nil)))
+}

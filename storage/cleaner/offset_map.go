@@ -21,10 +21,14 @@ type mapSlot struct {
 	next int64 // offset + 1; 0: free
 }
 
-const slotSize = 24
+const (
+	slotSize = 24
+	maxLoad  = 0.95 // the search for a key ends only at a free slot
+)
 
 // reset empties the map and allocates memory for at most want keys, limited by slots.
 func (m *offsetMap) reset(slots int, load float64, want int64) {
+	load = min(load, maxLoad)
 	m.most = int(float64(slots) * load)
 	if fits := int64(m.most); want < fits {
 		m.most = int(want)
