@@ -250,7 +250,8 @@ func (l *loop) snapshot() {
 	go func() {
 		defer l.writers.Done()
 		defer close(done)
-		if err := l.o.Quorum.WriteSnapshot(img.Offset+1, img.Epoch, img.AppendTime, img.WriteSnapshot); err != nil {
+		err := l.o.Quorum.WriteSnapshot(img.Offset+1, img.Epoch, img.AppendTime, img.WriteSnapshot)
+		if err != nil && !errors.Is(err, kerr.BrokerNotAvailable) { // that one says that the node stops
 			l.o.Log.Error().Err(err).Int64("offset", img.Offset).Msg("writing a metadata snapshot")
 		}
 	}()
