@@ -11,7 +11,6 @@ import (
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/internal/loggers"
 	"github.com/dohle-io/dohle/internal/quota"
-	"github.com/dohle-io/dohle/internal/vfs"
 )
 
 // bound has the listeners of a node with the ports that they are bound to.
@@ -40,7 +39,7 @@ func (b *Broker) bind(budget *server.Budget) error {
 		}
 		if controller {
 			o.ConnectionClosed = func(c *server.ConnState, _ string, _ bool) { b.controller.ConnectionClosed(c.ID) }
-			o.Limits = func() server.Limits { return server.Limits{MaxConnections: mostConnections(vfs.OpenFileLimit()) / 4} }
+			o.Limits = b.controllerLimits
 		} else {
 			o.Limits, o.Quotas, o.Wait, o.TurnAway = b.limits, b.clients, b.suspension.wait, b.Replaced
 			o.ConnectionClosed = func(c *server.ConnState, _ string, _ bool) {
@@ -79,10 +78,10 @@ func (b *Broker) bind(budget *server.Budget) error {
 		}
 		return s, nil
 	}
+	if err := b.setIPLimits(b.cfg); err != nil {
+		return err
+	}
 	if b.roles.Broker {
-		if err := b.setIPLimits(b.cfg); err != nil {
-			return err
-		}
 		clients, err := b.cfg.ClientListeners()
 		if err == nil {
 			b.clientServer, err = listen(clients, false)
@@ -111,8 +110,8 @@ func (b *Broker) protected(cfg config.View, l config.Listener) (server.Listener,
 
 // configNow returns the node's configuration with what has changed since its start.
 func (b *Broker) configNow() config.View {
-	if b.replicas != nil {
-		return b.replicas.View().Config
+	if l := b.changed.Load(); l != nil {
+		return l.View()
 	}
 	return b.cfg
 }

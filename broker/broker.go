@@ -87,8 +87,9 @@ type Broker struct {
 	suspension          suspension
 
 	bound        bound
-	perIP        atomic.Pointer[ipLimits] // nil without the broker role
-	metadataLock io.Closer                // of metadata.log.dir; nil when that is one of the log directories
+	perIP        atomic.Pointer[ipLimits]
+	changed      atomic.Pointer[config.Layers] // see configNow; nil until the metadata has configs for this node
+	metadataLock io.Closer                     // of metadata.log.dir; nil when that is one of the log directories
 
 	tasks tasks
 
@@ -228,16 +229,18 @@ func (b *Broker) publish(img *metadata.Image, delta *metadata.Delta) {
 	if slices.ContainsFunc(delta.Configs().Changed(), func(r metadata.ConfigResource) bool { return r.Type == metadata.ConfigClientMetrics }) {
 		b.telemetry.Set(img.Configs)
 	}
+	if slices.ContainsFunc(delta.Configs().Changed(), b.isOwnConfig) {
+		layers := b.layers(img)
+		b.changed.Store(&layers)
+		defer b.reconfigure(layers) // after the replicas have the image
+	}
 	if b.replicas != nil {
 		b.protectAnew(img)
-		cordoned, before := b.cordonedDirs(), b.replicas.View().Config
+		cordoned := b.cordonedDirs()
 		b.replicas.Apply(img, delta)
 		b.shares.Publish()
 		for _, t := range b.coordinators {
 			t.publish(img, delta)
-		}
-		if b.replicas.View().Config != before {
-			b.reconfigure(img)
 		}
 		if !slices.Equal(cordoned, b.cordonedDirs()) {
 			b.heartbeats.sendNow()

@@ -48,6 +48,17 @@ func (b *Broker) limits() server.Limits {
 	return l
 }
 
+// controllerLimits returns the connection limits of the controller listeners. On a node that is a broker too, only their own keys count:
+// what is meant for clients must not cut the broker off from its controller.
+func (b *Broker) controllerLimits() server.Limits {
+	l := b.limits()
+	if b.roles.Broker {
+		l.MaxConnections, l.MaxPerIP, l.MaxRate = math.MaxInt32, nil, 0
+	}
+	l.MaxConnections = min(l.MaxConnections, mostConnections(vfs.OpenFileLimit())/4)
+	return l
+}
+
 // ipLimits say how many connections an address may have.
 type ipLimits struct {
 	others   int                // max.connections.per.ip

@@ -129,10 +129,10 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 		Cleaner:                  b.cleanerConfig,
 		CacheWindow:              cacheWindow(),
 		Loaders:                  max(4, int(config.NumRecoveryThreadsPerDataDir.Get(b.cfg))*len(b.cfg.LogDirs())),
-		Closers:                  func() int { return int(config.NumRecoveryThreadsPerDataDir.Get(b.dynamicConfig())) },
-		Reserve:                  func() int64 { return config.DohleDiskReserveBytes.Get(b.dynamicConfig()) },
+		Closers:                  func() int { return int(config.NumRecoveryThreadsPerDataDir.Get(b.configNow())) },
+		Reserve:                  func() int64 { return config.DohleDiskReserveBytes.Get(b.configNow()) },
 		RetentionCheckInterval:   config.LogRetentionCheckIntervalMs.Get(b.cfg),
-		ProducerExpiration:       func() time.Duration { return config.ProducerIDExpirationMs.Get(b.dynamicConfig()) },
+		ProducerExpiration:       func() time.Duration { return config.ProducerIDExpirationMs.Get(b.configNow()) },
 		ProducerExpirationChecks: config.ProducerIDExpirationCheckIntervalMs.Get(b.cfg),
 	})
 	if err != nil {
@@ -145,15 +145,7 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 }
 
 func (b *Broker) cleanerConfig() storage.CleanerConfig {
-	return replica.CleanerConfig(b.dynamicConfig())
-}
-
-// dynamicConfig returns the broker's current configuration, with dynamic values.
-func (b *Broker) dynamicConfig() config.View {
-	if b.replicas == nil {
-		return b.cfg
-	}
-	return b.replicas.View().Config
+	return replica.CleanerConfig(b.configNow())
 }
 
 func (b *Broker) brokerEpoch() int64 {

@@ -11,18 +11,21 @@ import (
 	"github.com/dohle-io/dohle/metadata"
 )
 
-// reconfigure applies what has changed in the broker's own configuration: it wakes those who sleep by the old one, and opens
+// reconfigure applies what has changed in the node's own configuration: it wakes those who sleep by the old one, and opens
 // and closes listeners of clients. Everything else reads its keys when it needs them.
-func (b *Broker) reconfigure(img *metadata.Image) {
-	layers := b.layers(img)
+func (b *Broker) reconfigure(layers config.Layers) {
 	for _, w := range layers.Ignored {
 		b.log.Error().Str("key", w.Key).Str("reason", w.Message).Msg("a stored value of the broker's configuration is ignored: correct or delete it")
 	}
 	if err := b.setIPLimits(layers.View()); err != nil {
 		b.log.Error().Err(err).Msg("a host does not get its own limit of connections")
 	}
-	b.changeListeners(layers)
-	b.clientServer.LimitsChanged()
+	if b.roles.Broker {
+		b.changeListeners(layers)
+	}
+	for _, s := range b.Servers() {
+		s.LimitsChanged()
+	}
 	select {
 	case b.reconfigured <- struct{}{}:
 	default:
@@ -65,6 +68,11 @@ func (b *Broker) changeListeners(cfg config.Layers) {
 		}
 		b.log.Info().Str("listener", l.Name).Str("host", l.Host).Int("port", l.Port).Msg("listener opened")
 	}
+}
+
+// isOwnConfig reports whether a resource has configs of this node, or of all nodes.
+func (b *Broker) isOwnConfig(r metadata.ConfigResource) bool {
+	return r.Type == metadata.ConfigBroker && (r.Name == "" || r.Name == strconv.Itoa(int(b.cfg.NodeID())))
 }
 
 func (b *Broker) layers(img *metadata.Image) config.Layers {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -129,6 +130,39 @@ func TestANewListenerFetchesNoKeySetThatWasNamedOverTheNetwork(t *testing.T) {
 	_, err = net.Dial(t.Context(), "tcp", "127.0.0.1:9094")
 	require.Error(t, err)
 	require.False(t, asked.Load())
+}
+
+func TestANodeThatIsOnlyAControllerTakesNewCertificatesAndLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const store, plain = "listener.name.safe.ssl.keystore.", "127.0.0.1:9093"
+		authority, err := transport.NewAuthority(time.Now())
+		require.NoError(t, err)
+		key, certificate, err := authority.Issue("node")
+		require.NoError(t, err)
+		net := memnet.New()
+		n, err := start(t, net, vfs.NewMem(), map[string]string{"process.roles": "controller", "controller.quorum.bootstrap.servers": plain,
+			"listeners": "CONTROLLER://" + plain + ",SAFE://127.0.0.1:9094", "controller.listener.names": "CONTROLLER,SAFE",
+			"listener.security.protocol.map": "CONTROLLER:PLAINTEXT,SAFE:SSL", store + "type": "PEM", store + "key": key, store + "certificate.chain": certificate})
+		require.NoError(t, err)
+		shown := func() string {
+			time.Sleep(time.Second)
+			nc, err := net.Dial(t.Context(), "tcp", "127.0.0.1:9094")
+			require.NoError(t, err)
+			defer nc.Close()
+			client := tls.Client(nc, &tls.Config{InsecureSkipVerify: true})
+			if client.HandshakeContext(t.Context()) != nil {
+				return "nothing"
+			}
+			return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: client.ConnectionState().PeerCertificates[0].Raw}))
+		}
+		require.Contains(t, certificate, shown())
+		key, certificate, err = authority.Issue("node")
+		require.NoError(t, err)
+		require.NoError(t, n.alterBrokerAt(plain, store+"key", key, store+"certificate.chain", certificate))
+		require.Contains(t, certificate, shown())
+		require.NoError(t, n.alterBrokerAt(plain, "max.connections.per.ip", "1"))
+		require.Equal(t, "nothing", shown())
+	})
 }
 
 func TestALimitOfZeroLetsNobodyIn(t *testing.T) {
