@@ -201,7 +201,7 @@ func (h *Handlers) create(ctx context.Context, n creation) map[string]failure {
 	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
 			f := failure{why: *cmp.Or(t.ErrorMessage, protocol.MessageOf(kerr.ErrorForCode(t.ErrorCode)))}
-			line := h.Log.Warn().Err(kerr.ErrorForCode(t.ErrorCode)).Str("topic", t.Topic)
+			line := h.Log.Warn().Err(kerr.ErrorForCode(t.ErrorCode)).Str("topic", t.Topic).Str("reason", f.why)
 			if t.ErrorCode == kerr.InvalidReplicationFactor.Code && n.given[t.Topic].ReplicationFactor <= 0 {
 				f.help = "start more brokers, or lower " + replicationKey(t.Topic)
 				line.Str("help", f.help)
