@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,17 +24,18 @@ var update = flag.Bool("update", false, "write dynamic-keys.json")
 
 // A dynamicKey is a key that can change while a broker runs, and how its effect is seen from outside.
 type dynamicKey struct {
-	broker string // its name on a broker, "" if there it has none
-	topic  string // on a topic
-	group  string // on a group
-	value  string
-	scope  string // "per broker" if it cannot be set for all brokers
+	broker       string // its name on a broker, "" if there it has none
+	topic        string // on a topic
+	group        string // on a group
+	subscription string // on a subscription to the metrics of clients
+	value        string
+	scope        string // "per broker" if it cannot be set for all brokers
 
 	what string                        // what is looked at
 	see  func(b *dynamicBroker) string // what is seen
 	want string                        // what is seen while the value is set; before and after it is something else
 
-	with    props  // other dynamic keys that must change in the same request
+	with    props  // other dynamic keys in the same request; without see: in the refused one
 	back    string // set instead of removing the value, where that is forbidden
 	lacks   string // why Dohle has no effect here
 	refused string // without see: a value that is refused, with the same message by both
@@ -53,6 +55,9 @@ func (k dynamicKey) scopes() (all []string) {
 	if k.group != "" {
 		all = append(all, "group")
 	}
+	if k.subscription != "" {
+		all = append(all, "client metrics")
+	}
 	return all
 }
 
@@ -62,6 +67,8 @@ func (k dynamicKey) name(scope string) string {
 		return k.topic
 	case "group":
 		return k.group
+	case "client metrics":
+		return k.subscription
 	}
 	return k.broker
 }
@@ -83,10 +90,13 @@ func TestDynamicKeysHaveTheirEffectAtOnce(t *testing.T) {
 		must(t, os.Rename(a.file("broker.pem"), a.file("old.pem")))
 		a.issue(t, "broker", a.cert)
 		a.trustBoth(t, newAuthority(t))
+		a.writeJavaStores(t)
+		kdc := newKDC(t, kafkaOnLocalhost, "alice@EXAMPLE.COM")
 		for _, side := range bothBrokers {
 			t.Run(side.name, func(t *testing.T) {
 				t.Parallel()
 				b := newDynamicBroker(t, a, side.start)
+				b.kdc = kdc
 				b.checkComplete(keys)
 				for _, k := range keys {
 					for _, scope := range k.scopes() {
@@ -112,8 +122,6 @@ func TestDynamicKeysHaveTheirEffectAtOnce(t *testing.T) {
 			r := dynamicResult{Key: k.name(scope), Scope: scope, Observed: k.what, Kafka: seen["kafka"][at], Dohle: seen["dohle"][at]}
 			if k.lacks != "" && r.Dohle != "" {
 				r.Dohle = "no effect: " + k.lacks
-			} else if r.Kafka != r.Dohle {
-				t.Errorf("%s\nApache Kafka: %s\nDohle:        %s", at, r.Kafka, r.Dohle)
 			}
 			results = append(results, r)
 		}
@@ -122,6 +130,7 @@ func TestDynamicKeysHaveTheirEffectAtOnce(t *testing.T) {
 }
 
 // recordDynamic writes the results of the keys that were tried into dynamic-keys.json, or fails if they differ from those there.
+// It fails too if they differ between the brokers.
 func recordDynamic(t *testing.T, results []dynamicResult) {
 	const file = "dynamic-keys.json"
 	var old []dynamicResult
@@ -131,6 +140,9 @@ func recordDynamic(t *testing.T, results []dynamicResult) {
 	for _, r := range results {
 		if r.Kafka == "" || r.Dohle == "" {
 			continue // not run, or it failed
+		}
+		if r.Kafka != r.Dohle && !strings.HasPrefix(r.Dohle, "no effect: ") {
+			t.Errorf("%s %s\nApache Kafka: %s\nDohle:        %s", r.Key, r.Scope, r.Kafka, r.Dohle)
 		}
 		at := slices.IndexFunc(old, func(o dynamicResult) bool { return o.Key == r.Key && o.Scope == r.Scope })
 		switch {
@@ -163,22 +175,27 @@ type dynamicBroker struct {
 	dirs      []string
 	extra     string // a listener for connections only
 	encrypted string // a listener with TLS
+	inline    string // another one, whose stores are not in files
 	listeners string
 	sizes     map[string]int // of a compressed batch, by codec
 	free      int            // a port for one more
 	authority *authority
+	kdc       kdc
+	start     func() // again, after a stop
 
 	made             int               // topics and groups so far
 	onTopic, onGroup map[string]string // configs of those that are made now
 }
 
-const protocolMap = "PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SSL,MORE:PLAINTEXT,PRIVATE:SASL_PLAINTEXT"
+const protocolMap = "PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SSL,INLINE:SSL,SAFE:SSL,MORE:PLAINTEXT,PRIVATE:SASL_PLAINTEXT"
 
 func newDynamicBroker(t *testing.T, a *authority, start func(*testing.T, string, props, ...string) *node) *dynamicBroker {
-	ports, dir := freePorts(t, 5), t.TempDir()
+	ports, dir := freePorts(t, 6), t.TempDir()
 	b := &dynamicBroker{sizes: map[string]int{}, authority: a, dirs: []string{filepath.Join(dir, "a"), filepath.Join(dir, "b")},
-		extra: fmt.Sprintf("127.0.0.1:%d", ports[2]), encrypted: fmt.Sprintf("127.0.0.1:%d", ports[3]), free: ports[4]}
-	b.listeners = fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,EXTRA://%s,TLS://%s,CONTROLLER://127.0.0.1:%d", ports[0], b.extra, b.encrypted, ports[1])
+		extra: fmt.Sprintf("127.0.0.1:%d", ports[2]), encrypted: fmt.Sprintf("127.0.0.1:%d", ports[3]), free: ports[4], inline: fmt.Sprintf("127.0.0.1:%d", ports[5])}
+	b.listeners = fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,EXTRA://%s,TLS://%s,INLINE://%s,CONTROLLER://127.0.0.1:%d", ports[0], b.extra, b.encrypted, b.inline, ports[1])
+	b.t = t
+	oneLine := func(value string) string { return strings.ReplaceAll(b.expand(value), "\n", " ") }
 	p := single(t, strings.Join(b.dirs, ","), ports[0], ports[1]).with(props{
 		"listeners": b.listeners,
 		// What is advertised can't be removed at run time.
@@ -189,6 +206,12 @@ func newDynamicBroker(t *testing.T, a *authority, start func(*testing.T, string,
 		"listener.name.tls.ssl.keystore.location": a.file("old.pem"),
 		"listener.name.tls.ssl.client.auth":       "required",
 		"listener.name.tls.ssl.truststore.type":   "PEM", "listener.name.tls.ssl.truststore.location": a.file("ca.pem"),
+
+		"listener.name.inline.ssl.keystore.type": "PEM", "listener.name.inline.ssl.truststore.type": "PEM", "listener.name.inline.ssl.client.auth": "required",
+		"listener.name.inline.ssl.keystore.key": oneLine("key:old.pem"), "listener.name.inline.ssl.keystore.certificate.chain": oneLine("certificates:old.pem"),
+		"listener.name.inline.ssl.truststore.certificates": oneLine("certificates:ca.pem"),
+
+		"metadata.log.max.snapshot.interval.ms": "2000", // see afterRestart
 
 		"log.flush.scheduler.interval.ms": "200", "log.flush.interval.ms": "3600000", // which would default to the first
 		"log.retention.ms": "-1", "log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "100",
@@ -201,6 +224,7 @@ func newDynamicBroker(t *testing.T, a *authority, start func(*testing.T, string,
 		"group.consumer.assignment.interval.ms": "0", "dohle.group.consumer.unsettled.heartbeat.ms": "0",
 	})
 	b.n = start(t, dir, p, "-t", clusterID, "--standalone")
+	b.start = func() { b.n = start(t, dir, p) }
 	b.rpc = newRPC(t, b.n, 1)
 	var err error
 	b.byName, err = kgo.NewClient(kgo.SeedBrokers(b.n.bootstrap), kgo.MaxVersions(kversion.V2_7_0()))
@@ -232,19 +256,25 @@ func (b *dynamicBroker) try(k dynamicKey, scope string) string {
 		defer func() { b.onTopic, b.onGroup = nil, nil }()
 		return before + " → " + b.awaited(sees(k.want))
 	}
-	target := map[string]string{"one broker": "1"}[scope]
+	kind, target := kmsg.ConfigResourceTypeBroker, map[string]string{"one broker": "1"}[scope]
+	if scope == "client metrics" {
+		kind, target = kmsg.ConfigResourceTypeClientMetrics, "tried"
+	}
 	set := map[string]string{name: k.value}
 	for also, value := range k.with {
 		set[also] = value
 	}
-	if code, message := b.set(kmsg.ConfigResourceTypeBroker, target, set); code != "NONE" {
+	if code, message := b.set(kind, target, set); code != "NONE" {
 		b.t.Fatalf("%s=%s: %s %s", name, k.value, code, message)
 	}
 	with := b.awaited(sees(k.want))
+	if with != k.want && k.lacks == "" {
+		b.t.Errorf("with %s: %s, want %s", name, with, k.want)
+	}
 	for key := range set {
 		set[key] = k.back
 	}
-	if code, message := b.set(kmsg.ConfigResourceTypeBroker, target, set); code != "NONE" {
+	if code, message := b.set(kind, target, set); code != "NONE" {
 		b.t.Fatalf("removing %s: %s %s", name, code, message)
 	}
 	if again := b.awaited(sees(before)); again != before {
@@ -273,7 +303,7 @@ func (b *dynamicBroker) accepted(k dynamicKey, scope string) string {
 	}
 	name, result := k.name(scope), ""
 	if k.refused != "" {
-		code, message := b.set(kind, target, map[string]string{name: k.refused})
+		code, message := b.set(kind, target, props{name: k.refused}.with(k.with))
 		result = "; " + k.refused + " refused: " + code + " " + message
 	}
 	code, message := b.set(kind, target, map[string]string{name: k.value})
@@ -288,15 +318,18 @@ func (b *dynamicBroker) accepted(k dynamicKey, scope string) string {
 	return k.value + " accepted" + result
 }
 
-// checkComplete fails for a key that can change, by what the broker says, and is not tried. Of those for TLS and logins, a few stand for
-// all. config.providers is a known difference: Dohle does not read files for values that come from the network.
+// checkComplete fails for a key that can change, by what the broker says, and is not tried.
+// config.providers is a known difference: Dohle does not read files for values that come from the network.
 func (b *dynamicBroker) checkComplete(keys []dynamicKey) {
 	tried := map[string]bool{"config.providers": true}
+	for _, k := range peerKeys {
+		tried[k.name] = true
+	}
 	for _, k := range clusterKeys {
 		tried[k.name] = true
 	}
 	for _, k := range keys {
-		tried[k.broker], tried[k.topic], tried[k.group] = true, true, true
+		tried[listenerPrefix.ReplaceAllString(k.broker, "")], tried[k.topic], tried[k.group] = true, true, true
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for kind, name := range map[kmsg.ConfigResourceType]string{kmsg.ConfigResourceTypeBroker: "1", kmsg.ConfigResourceTypeTopic: b.topicOf(), groupResource: b.groupOf()} {
@@ -307,13 +340,14 @@ func (b *dynamicBroker) checkComplete(keys []dynamicKey) {
 	for _, r := range call[*kmsg.DescribeConfigsResponse](b.rpc, req).Resources {
 		must(b.t, kerr.ErrorForCode(r.ErrorCode))
 		for _, c := range r.Configs {
-			login := strings.Contains(c.Name, "ssl.") || strings.HasPrefix(c.Name, "sasl.")
-			if !c.ReadOnly && !login && !tried[c.Name] && !strings.HasPrefix(c.Name, "dohle.") {
+			if !c.ReadOnly && !tried[listenerPrefix.ReplaceAllString(c.Name, "")] && !strings.HasPrefix(c.Name, "dohle.") {
 				b.t.Errorf("%s can change and is not tried", c.Name)
 			}
 		}
 	}
 }
+
+var listenerPrefix = regexp.MustCompile(`^listener\.name\.\w+\.(plain\.)?`)
 
 // isChanged reports whether the broker shows another value of a key than that of its start.
 func (b *dynamicBroker) isChanged(name string) bool {
@@ -333,10 +367,7 @@ func (b *dynamicBroker) set(kind kmsg.ConfigResourceType, target string, values 
 	res := kmsg.NewIncrementalAlterConfigsRequestResource()
 	res.ResourceType, res.ResourceName = kind, target
 	for name, value := range values {
-		if file, ok := strings.CutPrefix(value, "file:"); ok {
-			value = b.authority.file(file)
-		}
-		value = strings.NewReplacer("{listeners}", b.listeners, "{free}", ofFree(b), "{map}", protocolMap).Replace(value)
+		value = b.expand(value)
 		c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 		c.Name, c.Value = name, &value
 		if value == "" {
@@ -351,6 +382,20 @@ func (b *dynamicBroker) set(kind kmsg.ConfigResourceType, target string, values 
 		message = *got.ErrorMessage
 	}
 	return codeName(got.ErrorCode), message
+}
+
+// expand fills in what a value of the table can't know: addresses, and the name, the key or the certificates of an authority's file.
+func (b *dynamicBroker) expand(value string) string {
+	switch kind, file, _ := strings.Cut(value, ":"); kind {
+	case "file":
+		return b.authority.file(file)
+	case "key", "certificates":
+		text, err := os.ReadFile(b.authority.file(file))
+		must(b.t, err)
+		at := bytes.Index(text, []byte("-----BEGIN CERTIFICATE"))
+		return either(kind == "key", string(text[:at]), string(text[at:]))
+	}
+	return strings.NewReplacer("{listeners}", b.listeners, "{free}", ofFree(b), "{map}", protocolMap).Replace(value)
 }
 
 func codeName(code int16) string {

@@ -1,9 +1,6 @@
 package compat
 
 import (
-	"bytes"
-	"context"
-	"crypto/tls"
 	bigendian "encoding/binary"
 	"fmt"
 	"io"
@@ -11,15 +8,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"golang.org/x/sys/unix"
 )
 
@@ -405,49 +401,27 @@ func crowd(b *dynamicBroker) string {
 	return "at once"
 }
 
-// certificate shows whether the listener with TLS has its new certificate.
-func certificate(b *dynamicBroker) string {
-	nc, err := tls.Dial("tcp", b.encrypted, b.authority.config("alice"))
-	if err != nil {
-		return err.Error()
+// subscribedTo returns a function that shows what a new client is to push, while a subscription has the metrics of producers. The
+// request goes over a bare connection, because a broker that does nothing with metrics does not advertise it.
+func subscribedTo(subscription string) func(*dynamicBroker) string {
+	return func(b *dynamicBroker) string {
+		b.set(kmsg.ConfigResourceTypeClientMetrics, subscription, props{"metrics": "org.apache.kafka.producer."})
+		defer b.set(kmsg.ConfigResourceTypeClientMetrics, subscription, props{"metrics": ""})
+		time.Sleep(moment)
+		nc, err := dialFrom(b.n.bootstrap)
+		must(b.t, err)
+		defer nc.Close()
+		_, err = nc.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("one")).AppendRequest(nil, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), 1))
+		must(b.t, err)
+		var size int32
+		must(b.t, bigendian.Read(nc, bigendian.BigEndian, &size))
+		frame, got := make([]byte, size), kmsg.NewPtrGetTelemetrySubscriptionsResponse()
+		_, err = io.ReadFull(nc, frame)
+		must(b.t, err)
+		must(b.t, got.ReadFrom(frame[5:])) // after the correlation id and the tags
+		slices.Sort(got.RequestedMetrics)
+		return fmt.Sprintf("%v every %d ms", got.RequestedMetrics, got.PushIntervalMillis)
 	}
-	defer nc.Close()
-	renewed, err := tls.LoadX509KeyPair(b.authority.file("broker.pem"), b.authority.file("broker.pem"))
-	must(b.t, err)
-	return either(bytes.Equal(nc.ConnectionState().PeerCertificates[0].Raw, renewed.Certificate[0]), "the new one", "the old one")
-}
-
-// trustBoth writes the certificates of this authority and of another one into both.pem, and a client of the other one into foreign.pem.
-func (a *authority) trustBoth(t *testing.T, other *authority) {
-	var both []byte
-	for _, one := range []*authority{a, other} {
-		text, err := os.ReadFile(one.file("ca.pem"))
-		must(t, err)
-		both = append(both, text...)
-	}
-	must(t, os.WriteFile(a.file("both.pem"), both, 0o600))
-	must(t, os.Rename(other.file("alice.pem"), a.file("foreign.pem")))
-}
-
-// foreignClient shows a certificate of the other authority.
-func foreignClient(b *dynamicBroker) string {
-	nc, err := tls.Dial("tcp", b.encrypted, b.authority.config("foreign"))
-	if err != nil {
-		return "refused"
-	}
-	defer nc.Close()
-	return answered(nc, nil)
-}
-
-// loggedIn logs in at the free port.
-func loggedIn(b *dynamicBroker) string {
-	client, err := kgo.NewClient(kgo.SeedBrokers(ofFree(b)), kgo.SASL(plain.Auth{User: "alice", Pass: "a-secret"}.AsMechanism()))
-	must(b.t, err)
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 2*moment)
-	defer cancel()
-	_, err = client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrApiVersionsRequest())
-	return either(err == nil, "logged in", "refused")
 }
 
 // moveDir looks how long a replica takes to the other log directory.

@@ -1,19 +1,18 @@
 package compat
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
 
-// dynamicKeys are all keys that can change at run time, but those of client-metrics subscriptions.
+// dynamicKeys are all keys that can change at run time.
 func dynamicKeys() []dynamicKey {
 	large, old, ahead := func() *batch { return sized(5000) }, func() *batch { return aged(time.Hour) }, func() *batch { return aged(-time.Minute) }
-	private := props{"listeners": "{listeners},PRIVATE://{free}", "listener.name.private.sasl.enabled.mechanisms": "PLAIN",
-		"listener.name.private.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="a-secret";`}
-	login := func(key string) dynamicKey {
-		return dynamicKey{broker: key, scope: "per broker", value: private[key], with: private, what: "a login at a new listener", see: loggedIn, want: "logged in"}
-	}
 	keys := []dynamicKey{
+		// first, while there are few logs
+		{broker: "num.recovery.threads.per.data.dir", value: "4", what: "the logs of a directory that are flushed at a stop", see: closedAtOnce, want: "4 at a time"},
+
 		// what is accepted and how it is stored
 		{broker: "message.max.bytes", topic: "max.message.bytes", value: "2000", what: "a batch of 5,000 bytes", see: produced(large), want: "MESSAGE_TOO_LARGE"},
 		{broker: "compression.type", topic: "compression.type", value: "gzip", what: "the codec of a stored batch", see: storedCodec, want: "gzip"},
@@ -47,6 +46,7 @@ func dynamicKeys() []dynamicKey {
 		{broker: "log.cleaner.dedupe.buffer.size", value: "2000000", what: "one compaction of 200,000 keys", see: keysAtOnce, want: "a part of them"},
 		{broker: "log.cleaner.io.buffer.load.factor", value: "0.3", what: "one compaction of 200,000 keys", see: keysAtOnce, want: "a part of them"},
 		{broker: "log.cleaner.threads", value: "2", what: "one compaction of 200,000 keys, with a thread's part of the buffer", see: keysAtOnce, want: "a part of them"},
+		{broker: "log.cleaner.io.buffer.size", value: "100000", what: "the largest read of a compaction", see: cleanerReads, want: "50000 bytes"},
 		{broker: "log.cleaner.backoff.ms", value: "3600000", what: "four records with one key", see: compacted(), want: "not compacted"},
 		{broker: "log.cleaner.io.max.bytes.per.second", value: "100", what: "four records with one key", see: compacted(), want: "not compacted"},
 		{broker: "cordoned.log.dirs", scope: "per broker", value: "*", what: "a new topic", see: newTopic, want: "INVALID_REPLICATION_FACTOR"},
@@ -59,17 +59,17 @@ func dynamicKeys() []dynamicKey {
 		{broker: "listener.name.extra.max.connections", value: "20", what: "30 connections", see: crowd, want: "they wait"},
 		{broker: "max.connection.creation.rate", value: "1", what: "30 connections", see: crowd, want: "they wait"},
 		{broker: "listener.name.extra.max.connection.creation.rate", value: "1", what: "30 connections", see: crowd, want: "they wait"},
-		{broker: "listener.name.tls.ssl.keystore.location", scope: "per broker", value: "file:broker.pem", what: "the certificate of a connection", see: certificate, want: "the new one"},
-
-		{broker: "listener.name.tls.ssl.truststore.location", scope: "per broker", value: "file:both.pem", what: "a client with a certificate of another authority", see: foreignClient, want: "answered"},
-		login("listener.name.private.sasl.enabled.mechanisms"),
-		login("listener.name.private.plain.sasl.jaas.config"),
 		{broker: "listeners", scope: "per broker", value: "{listeners},MORE://{free}", what: "a connection to one more listener", see: connects(ofFree), want: "answered"},
 		{broker: "listener.security.protocol.map", scope: "per broker", value: "{map},ANOTHER:PLAINTEXT", with: props{"listeners": "{listeners},ANOTHER://{free}"}, what: "a connection to a listener with another name", see: connects(ofFree), want: "answered"},
 
 		// producers and transactions
 		{broker: "producer.id.expiration.ms", value: "1", what: "the state of a producer", see: producersAfter, want: "forgotten"},
 		{broker: "transaction.partition.verification.enable", value: "false", what: "a batch for a partition that its transaction lacks", see: unverified, want: "NONE"},
+
+		// metrics of clients
+		{subscription: "metrics", value: "org.apache.kafka.consumer.", what: "what a client is to push", see: subscribedTo("other"), want: "[org.apache.kafka.consumer. org.apache.kafka.producer.] every 300000 ms"},
+		{subscription: "interval.ms", value: "1000", what: "what a client is to push", see: subscribedTo("tried"), want: "[org.apache.kafka.producer.] every 1000 ms"},
+		{subscription: "match", value: "client_id=another", what: "what a client is to push", see: subscribedTo("tried"), want: "[] every 300000 ms"},
 
 		// groups
 		{group: "share.heartbeat.interval.ms", value: "300", what: "the interval that a member is told", see: shareHeartbeats, want: "300 ms"},
@@ -87,17 +87,15 @@ func dynamicKeys() []dynamicKey {
 		{group: "consumer.session.timeout.ms", value: "1000", what: "a member that was silent for 1.5 s", see: silentMember, want: "UNKNOWN_MEMBER_ID"},
 		{broker: "group.consumer.assignment.interval.ms", group: "consumer.assignment.interval.ms", value: "15000", what: "the second member of a group", see: secondMember, want: "assigned later"},
 	}
-	return append(keys, unseen()...)
+	return slices.Concat(protectionKeys(), keys, deliveryKeys(), unseen())
 }
 
-// unseen are the keys whose effect cannot be seen from outside on a single broker, with a value that is accepted and one that is refused.
+// unseen are the keys that have no effect on a running Dohle, with a value that is accepted and one that is refused.
 func unseen() (keys []dynamicKey) {
 	for line := range strings.Lines(`
 broker background.threads 12 100
 broker num.io.threads 10 100
 broker num.network.threads 4 100
-broker num.recovery.threads.per.data.dir 3 100
-broker log.cleaner.io.buffer.size 600000 -1
 broker metric.reporters org.apache.kafka.common.metrics.JmxReporter
 broker log.local.retention.bytes 1000 -3
 broker log.local.retention.ms 1000 -3
@@ -119,8 +117,19 @@ broker group.consumer.assignor.offload.enable false x
 broker group.share.assignor.offload.enable false x
 broker group.streams.assignor.offload.enable false x
 one principal.builder.class org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder com.example.Builder
-topic follower.replication.throttled.replicas 0:1 x
-topic leader.replication.throttled.replicas 0:1 x
+one sasl.kerberos.kinit.cmd /bin/kinit
+one sasl.kerberos.min.time.before.relogin 1000 x
+one sasl.kerberos.ticket.renew.jitter 0.1 x
+one sasl.kerberos.ticket.renew.window.factor 0.7 x
+one sasl.login.refresh.buffer.seconds 100 x
+one sasl.login.refresh.min.period.seconds 100 x
+one sasl.login.refresh.window.factor 0.7 x
+one sasl.login.refresh.window.jitter 0.1 x
+one ssl.engine.factory.class org.apache.kafka.common.security.ssl.DefaultSslEngineFactory
+one ssl.keymanager.algorithm PKIX
+one ssl.provider SunJSSE
+one ssl.secure.random.implementation SHA1PRNG
+one ssl.trustmanager.algorithm SunX509
 topic local.retention.bytes 1000 -3
 topic local.retention.ms 1000 -3
 topic remote.copy.lag.bytes 1000 -2
@@ -151,5 +160,5 @@ group streams.num.warmup.replicas 1 -1
 		}
 		keys = append(keys, k)
 	}
-	return append(keys, deliveryKeys()...)
+	return keys
 }

@@ -1,0 +1,68 @@
+package compat
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// Effects that only show in a broker's system calls.
+
+// traced returns what strace tells of the broker's calls on files while do runs.
+func (b *dynamicBroker) traced(files []string, do func(), options ...string) string {
+	out := filepath.Join(b.t.TempDir(), "calls")
+	for _, file := range files {
+		options = append(options, "-P", file)
+	}
+	strace := launch(b.t, "", "attached", "strace", append(options, "-f", "-s", "0", "-e", "signal=none", "-o", out, "-p", fmt.Sprint(b.n.cmd.Process.Pid))...)
+	do()
+	strace.stop(patience)
+	text, err := os.ReadFile(out)
+	must(b.t, err)
+	return string(text)
+}
+
+// cleanerReads shows in what pieces a segment of small batches is read for a compaction.
+func cleanerReads(b *dynamicBroker) string {
+	topic := b.topicOf("internal.segment.bytes", "500000")
+	for range 60 {
+		b.produce(topic, sized(10_000))
+	}
+	first := b.files(topic, ".log")[:1]
+	calls := b.traced(first, func() {
+		b.alter(topic, "cleanup.policy", "compact")
+		eventually(b.t, patience, topic+" is compacted", func() bool { info, err := os.Stat(first[0]); return err != nil || info.Size() < 100_000 })
+	}, "-e", "trace=pread64")
+	largest := 0
+	for _, found := range regexp.MustCompile(`(?m)= (\d+)$`).FindAllStringSubmatch(calls, -1) {
+		size, _ := strconv.Atoi(found[1])
+		largest = max(largest, size)
+	}
+	return fmt.Sprint(largest, " bytes")
+}
+
+// closedAtOnce stops the broker with new records in five logs of one directory, and makes each fsync of them take a second. It shows
+// how many overlap.
+func closedAtOnce(b *dynamicBroker) string {
+	var files []string
+	for len(files) < 5 {
+		topic := b.topicOf()
+		defer b.remove(topic) // Dohle flushes many logs with a single call
+		b.produce(topic, aged(0))
+		if file := b.files(topic, ".log")[0]; strings.HasPrefix(file, b.dirs[0]) {
+			files = append(files, file)
+		}
+	}
+	calls := b.traced(files, func() { b.n.stop(patience) }, "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=1s")
+	b.start()
+	now, most := 0, 0
+	for line := range strings.Lines(calls) {
+		now += strings.Count(line, "sync(")
+		most = max(most, now)
+		now -= strings.Count(line, " = ")
+	}
+	return fmt.Sprint(most, " at a time")
+}

@@ -1,0 +1,93 @@
+package compat
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// peerKeys say how a broker connects to others. They are set one after the other, and each counts from the next start.
+var peerKeys = []struct{ name, value, what, pattern string }{
+	{"sasl.kerberos.service.name", "other", "the service in a follower's ticket", `(kafka|other)..127`},
+	{"sasl.mechanism.inter.broker.protocol", "PLAIN", "how a follower logs in", `(GSSAPI|PLAIN)`},
+	{"ssl.protocol", "TLSv1.2", "a follower's connection", `(TLS 1\.\d)`},
+	{"ssl.endpoint.identification.algorithm", "https", "a leader with the certificate of another host", `(trusted|turned down)`},
+}
+
+// A broker of each kind follows a leader whose advertised address is the test's, which sees how it connects.
+func TestDynamicKeysHaveTheirEffectBetweenBrokers(t *testing.T) {
+	a, kdc, seen := newAuthority(t), newKDC(t, kafkaOnLocalhost, "kafka/127.0.0.2@EXAMPLE.COM", "other/127.0.0.2@EXAMPLE.COM"), map[string][]string{}
+	for _, side := range bothBrokers {
+		dir, ports := t.TempDir(), freePorts(t, 6)
+		inner, advertised := fmt.Sprintf("127.0.0.1:%d", ports[4]), fmt.Sprintf("127.0.0.2:%d", ports[5])
+		both := props{"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INNER:SASL_SSL", "inter.broker.listener.name": "INNER",
+			"ssl.keystore.type": "PEM", "ssl.keystore.location": a.file("broker.pem"), "ssl.truststore.type": "PEM", "ssl.truststore.location": a.file("ca.pem"),
+			"ssl.endpoint.identification.algorithm": "", "sasl.enabled.mechanisms": "GSSAPI,PLAIN", "sasl.kerberos.service.name": "kafka",
+			"listener.name.inner.gssapi.sasl.jaas.config": kdc.line(kafkaOnLocalhost),
+			"listener.name.inner.plain.sasl.jaas.config":  `org.apache.kafka.common.security.plain.PlainLoginModule required username="b" password="x" user_b="x";`,
+			"metadata.log.max.snapshot.interval.ms":       "2000"} // see afterRestart
+		own, leaders := single(t, filepath.Join(dir, "data"), ports[0], ports[1]).with(both), brokerOnly(2, t.TempDir(), ports[3], ports[1]).with(both)
+		own["listeners"] += fmt.Sprintf(",INNER://127.0.0.1:%d", ports[2])
+		leaders["advertised.listeners"] = leaders["listeners"] + ",INNER://" + advertised
+		leaders["listeners"] += ",INNER://" + inner
+		follower := side.start(t, dir, own, "-t", clusterID, "--standalone")
+		leader := startDohle(t, t.TempDir(), leaders, "-t", clusterID)
+		c := &dynamicCluster{dynamicBroker: &dynamicBroker{rpc: newRPC(t, follower, 1)}}
+		c.create("copied", 2, 1)
+		for _, k := range peerKeys {
+			see := func() string {
+				var found []string
+				eventually(t, patience, k.what, func() bool {
+					found = regexp.MustCompile(k.pattern).FindStringSubmatch(overhear(t, a, advertised, inner))
+					return found != nil
+				})
+				return found[1]
+			}
+			if code, message := c.set(kmsg.ConfigResourceTypeBroker, "1", props{k.name: k.value}); code != "NONE" {
+				t.Fatal(code, message)
+			}
+			time.Sleep(3 * moment)
+			before := see()
+			follower.stop(patience)
+			follower = side.start(t, dir, own)
+			seen[side.name] = append(seen[side.name], before+" → after a restart "+see())
+		}
+		leader.kill()
+		follower.kill()
+	}
+	var results []dynamicResult
+	for i, k := range peerKeys {
+		r := dynamicResult{Key: k.name, Scope: "one broker", Observed: k.what, Kafka: seen["kafka"][i], Dohle: seen["dohle"][i]}
+		results = append(results, r)
+	}
+	recordDynamic(t, results)
+}
+
+// overhear passes one connection with TLS on for a moment. It returns how the handshake ended, and what the client has sent.
+func overhear(t *testing.T, a *authority, at, to string) string {
+	l, err := net.Listen("tcp", at)
+	must(t, err)
+	defer l.Close()
+	l.(*net.TCPListener).SetDeadline(time.Now().Add(patience))
+	nc, err := l.Accept()
+	must(t, err)
+	defer nc.Close()
+	client := tls.Server(nc, a.config("broker"))
+	if client.Handshake() != nil {
+		return "turned down"
+	}
+	server, err := tls.Dial("tcp", to, a.config(""))
+	must(t, err)
+	defer server.Close()
+	go io.Copy(client, server)
+	client.SetDeadline(time.Now().Add(moment))
+	sent, _ := io.ReadAll(io.TeeReader(client, server))
+	return fmt.Sprintf("trusted %s %s", tls.VersionName(client.ConnectionState().Version), sent)
+}

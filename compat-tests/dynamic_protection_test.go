@@ -1,0 +1,172 @@
+package compat
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+)
+
+// protectionKeys are the dynamic keys of TLS and SASL. An open listener takes new stores; the other keys are read when one opens.
+func protectionKeys() (keys []dynamicKey) {
+	// add makes a row for each of a listener's keys, which only work together.
+	add := func(listener, what string, see func(*dynamicBroker) string, want string, values props) {
+		values = ofListener(listener, values)
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			keys = append(keys, dynamicKey{broker: key, scope: "per broker", value: values[key], with: values, what: what, see: see, want: want})
+		}
+	}
+	const shown, foreign = "the certificate of a connection", "a client with a certificate of another authority"
+	add("tls", shown, func(b *dynamicBroker) string { return certificate(b, b.encrypted) }, "the new one",
+		props{"ssl.keystore.location": "file:broker.jks", "ssl.keystore.type": "JKS", "ssl.keystore.password": "of-store", "ssl.key.password": "of-key"})
+	add("tls", foreign, func(b *dynamicBroker) string { return handshake(b, b.encrypted, "foreign", 0) }, "answered",
+		props{"ssl.truststore.location": "file:foreign.p12", "ssl.truststore.type": "PKCS12", "ssl.truststore.password": "of-store"})
+	add("inline", shown, func(b *dynamicBroker) string { return certificate(b, b.inline) }, "the new one",
+		props{"ssl.keystore.key": "key:broker.pem", "ssl.keystore.certificate.chain": "certificates:broker.pem"})
+	add("inline", foreign, func(b *dynamicBroker) string { return handshake(b, b.inline, "foreign", 0) }, "answered", props{"ssl.truststore.certificates": "certificates:both.pem"})
+	keys = append(keys,
+		dynamicKey{broker: "ssl.enabled.protocols", scope: "per broker", value: "TLSv1.3", what: "TLS 1.2 at an open listener", see: afterRestart, want: "refused after a restart"},
+		dynamicKey{broker: "listener.name.tls.ssl.client.auth", scope: "per broker", value: "requested", refused: "none", with: props{"max.connections": "1000"},
+			what: "values for an open listener, the second one together with max.connections"})
+
+	safe := func(client string, version uint16, suites ...uint16) func(*dynamicBroker) string {
+		return func(b *dynamicBroker) string {
+			defer b.open("SAFE", props{"ssl.keystore.type": "PEM", "ssl.keystore.location": "file:broker.pem", "ssl.truststore.type": "PEM", "ssl.truststore.location": "file:ca.pem"})()
+			return handshake(b, ofFree(b), client, version, suites...)
+		}
+	}
+	add("safe", "a client without a certificate, at a new listener", safe("", 0), "closed", props{"ssl.client.auth": "required"})
+	add("safe", "TLS 1.2 at a new listener", safe("alice", tls.VersionTLS12), "refused", props{"ssl.enabled.protocols": "TLSv1.3"})
+	add("safe", "another suite at a new listener", safe("alice", tls.VersionTLS12, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), "refused",
+		props{"ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"})
+
+	private := func(see func(*dynamicBroker) string) func(*dynamicBroker) string {
+		return func(b *dynamicBroker) string {
+			defer b.open("PRIVATE", props{"gssapi.sasl.jaas.config": b.kdc.line(kafkaOnLocalhost), "sasl.kerberos.service.name": "kafka"})()
+			return see(b)
+		}
+	}
+	add("private", "a login at a new listener", private(loggedIn), "logged in", props{"sasl.enabled.mechanisms": "PLAIN",
+		"plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="a-secret";`})
+	add("private", "a principal that no rule is for, at a new listener", private(withTicket), "refused", props{"sasl.kerberos.principal.to.local.rules": "RULE:[1:$1](bob)s/bob/robert/"})
+	return keys
+}
+
+func ofListener(name string, values props) props {
+	own := props{}
+	for key, value := range values {
+		own["listener.name."+strings.ToLower(name)+"."+key] = value
+	}
+	return own
+}
+
+// open opens a listener with keys of its own at the free port, and returns how to close it.
+func (b *dynamicBroker) open(name string, values props) (closeIt func()) {
+	values = ofListener(name, values).with(props{"listeners": "{listeners}," + name + "://{free}"})
+	change := func(open bool) {
+		if code, message := b.set(kmsg.ConfigResourceTypeBroker, "1", values); code != "NONE" {
+			b.t.Fatal(code, message)
+		}
+		eventually(b.t, patience, name+either(open, " opens", " closes"), func() bool {
+			nc, err := dialFrom(ofFree(b))
+			if err == nil {
+				nc.Close()
+			}
+			return open == (err == nil)
+		})
+	}
+	change(true)
+	return func() {
+		values = props{"listeners": ""}
+		change(false)
+	}
+}
+
+// afterRestart says what becomes of a client with TLS 1.2 after a restart.
+func afterRestart(b *dynamicBroker) string {
+	time.Sleep(3 * moment) // Apache Kafka starts with the values of its last snapshot
+	before := handshake(b, b.encrypted, "alice", tls.VersionTLS12)
+	b.n.stop(patience)
+	b.start()
+	after := handshake(b, b.encrypted, "alice", tls.VersionTLS12)
+	return either(before == "answered" && after == "refused", "refused after a restart", after)
+}
+
+// handshake says what becomes of a request over TLS, of at most a version if that is not 0.
+func handshake(b *dynamicBroker, address, client string, version uint16, suites ...uint16) string {
+	config := b.authority.config(client)
+	config.MaxVersion, config.CipherSuites = version, suites
+	nc, err := tls.Dial("tcp", address, config)
+	if err == nil {
+		defer nc.Close()
+	}
+	return answered(nc, err)
+}
+
+// certificate shows whether a listener with TLS has its new certificate.
+func certificate(b *dynamicBroker, address string) string {
+	nc, err := tls.Dial("tcp", address, b.authority.config("alice"))
+	if err != nil {
+		return err.Error()
+	}
+	defer nc.Close()
+	renewed, err := tls.LoadX509KeyPair(b.authority.file("broker.pem"), b.authority.file("broker.pem"))
+	must(b.t, err)
+	return either(bytes.Equal(nc.ConnectionState().PeerCertificates[0].Raw, renewed.Certificate[0]), "the new one", "the old one")
+}
+
+// trustBoth writes the certificates of this authority and of another one into both.pem, the other one alone into other.pem, and
+// its client into foreign.pem.
+func (a *authority) trustBoth(t *testing.T, other *authority) {
+	var both []byte
+	for _, one := range []*authority{a, other} {
+		text, err := os.ReadFile(one.file("ca.pem"))
+		must(t, err)
+		both = append(both, text...)
+	}
+	must(t, os.WriteFile(a.file("both.pem"), both, 0o600))
+	must(t, os.Rename(other.file("ca.pem"), a.file("other.pem")))
+	must(t, os.Rename(other.file("alice.pem"), a.file("foreign.pem")))
+}
+
+// loggedIn logs in at the free port.
+func loggedIn(b *dynamicBroker) string {
+	client, err := kgo.NewClient(kgo.SeedBrokers(ofFree(b)), kgo.SASL(plain.Auth{User: "alice", Pass: "a-secret"}.AsMechanism()))
+	must(b.t, err)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(b.t.Context(), 2*moment)
+	defer cancel()
+	_, err = client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrApiVersionsRequest())
+	return either(err == nil, "logged in", "refused")
+}
+
+// writeJavaStores writes the broker's key into broker.jks, and the other authority into foreign.p12.
+func (a *authority) writeJavaStores(t *testing.T) {
+	output(t, "openssl", "pkcs12", "-export", "-in", a.file("broker.pem"), "-name", "broker", "-out", a.file("broker.p12"), "-passout", "pass:of-store")
+	output(t, "keytool", "-importkeystore", "-srckeystore", a.file("broker.p12"), "-srcstorepass", "of-store", "-srcalias", "broker",
+		"-destkeystore", a.file("broker.jks"), "-deststoretype", "JKS", "-deststorepass", "of-store", "-destkeypass", "of-key")
+	output(t, "keytool", "-importcert", "-noprompt", "-file", a.file("other.pem"), "-keystore", a.file("foreign.p12"), "-storepass", "of-store")
+}
+
+// withTicket logs in at the free port by Kerberos.
+func withTicket(b *dynamicBroker) string {
+	c := sarama.NewConfig()
+	c.Net.SASL.Enable, c.Net.SASL.Mechanism = true, sarama.SASLTypeGSSAPI
+	c.Net.SASL.GSSAPI = sarama.GSSAPIConfig{AuthType: sarama.KRB5_KEYTAB_AUTH, KeyTabPath: b.kdc.keytab("alice@EXAMPLE.COM"), KerberosConfigPath: os.Getenv("KRB5_CONFIG"),
+		ServiceName: "kafka", Username: "alice", Realm: "EXAMPLE.COM"}
+	client := sarama.NewBroker(strings.Replace(ofFree(b), "127.0.0.1", "localhost", 1))
+	must(b.t, client.Open(c))
+	defer client.Close()
+	_, err := client.ListGroups(&sarama.ListGroupsRequest{})
+	return either(err == nil, "logged in", "refused")
+}
