@@ -14,12 +14,16 @@ FUZZTIME      ?= 30s
 
 # Tests of compat that take long for what they find: LONG=1 runs them, or RUN with a name.
 SLOW := \
+  TestAFullFollowerStaysOutAndDeletes \
+  TestANodeWithAFullMetadataDiskSendsItsClientsAway \
   TestAWaitingRequestEndsAfterTheIdleTime \
   TestBadBatchesAreRefusedAsByKafka \
   TestClientsFillTheDiskAndNothingIsLost \
   TestCompactionAsKafka \
+  TestConnectStandaloneCopiesAFile \
   TestConnectWritesEveryLineOnce \
   TestDynamicKeysHaveTheirEffectAtOnce \
+  TestDynamicKeysHaveTheirEffectBetweenBrokers \
   TestDynamicKeysHaveTheirEffectOnClusters \
   TestEcosystem \
   TestEveryPanelOfTheDashboardHasData \
@@ -51,6 +55,7 @@ SLOW := \
   TestStreamsGroupToolPrintsTheSame \
   TestStreamsGroupsRebalanceAsOnKafka \
   TestTheShareGroupsPageWorks \
+  TestTrogdorPrintsTheSame \
   TestUpgradesFromTheOldestReleaseAsKafka
 
 help: ## list the targets

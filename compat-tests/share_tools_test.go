@@ -101,11 +101,20 @@ func TestKafkaShareToolsPrintTheSame(t *testing.T) {
 		--group-id v4 --acknowledgement-mode sync --ack-pattern accept,reject,release --command-config {D}/explicit`)
 	ask(asked{tool: "ShareConsumerPerformance", args: "--topic lines --num-records 10 --timeout 60000", mask: []*regexp.Regexp{numbers}}, `
 		--group p1
-		--group p2 --threads 2 --show-consumer-stats --hide-header --fetch-size 1000`)
+		--group p2 --threads 2 --show-consumer-stats --hide-header --fetch-size 1000
+		--group p3 --consumer.config {D}/client --date-format yyyy --socket-buffer-size 100000 --show-detailed-stats --reporting-interval 600000`)
+	ask(asked{tool: "ShareConsumerPerformance", each: regexp.MustCompile(`(?m)^[a-z-]+-metrics:[a-z-]+|^WARNING.*`)}, `
+		--group p4 --topic lines --messages 10 --timeout 60000 --print-metrics --command-config {D}/client --command-property client.id=x`)
 	ask(groups, "--describe --all-groups")
 	ask(asked{tool: "consumer.ConsoleConsumer", args: "--from-beginning --timeout-ms 10000", each: regexp.MustCompile(`\{"key":\{"type":\d+,"data":\{"groupId":"never-was".*?"value":(null|\{.*?\}\})\}`),
 		mask: []*regexp.Regexp{regexp.MustCompile(`Timestamp":\d+`)}}, `
 		--topic __share_group_state --formatter org.apache.kafka.tools.consumer.group.share.ShareGroupStateMessageFormatter`)
+	for i, n := range []*node{pair.kafka, pair.dohle} {
+		files, _ := filepath.Glob(filepath.Join(n.dir, "data", "__share_group_state-*", "*.log"))
+		pair.words[i] = map[string]string{"state": strings.Join(files, ",")}
+	}
+	pair.ask(t, asked{tool: "DumpLogSegments", args: "--files {state} --share-group-state-decoder", mask: []*regexp.Regexp{regexp.MustCompile(`Timestamp":\d+`)},
+		each: regexp.MustCompile(`key: .*"groupId":"(never-was|c1|c3|v2)".*|Error.*|Unknown.*`)})
 }
 
 // prepareShareGroups starts a broker with ten records, a share group with a member and one without, and a classic group.
@@ -122,7 +131,7 @@ func prepareShareGroups(t *testing.T, start starter) *node {
 	}
 	must(t, client.Flush(ctx))
 	must(t, client.PollFetches(ctx).Err())
-	for _, group := range strings.Fields("gone live c1 c2 c3 c4 c5 c6 c7 v2 v3 v4 p1 p2") {
+	for _, group := range strings.Fields("gone live c1 c2 c3 c4 c5 c6 c7 v2 v3 v4 p1 p2 p3 p4") {
 		c.configure(kmsg.ConfigResourceTypeGroupConfig, group, fromEarliest)
 	}
 	for _, group := range []string{"gone", "live"} {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // Forms of arguments of Kafka's tools that the other tests of tools don't use print the same for Dohle as for Apache Kafka.
@@ -45,6 +47,8 @@ func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 		} else {
 			pair.dohle = n
 		}
+		pair.words[i]["W"] = writeWorkers(t, n.bootstrap)
+		writeRemoteMetadata(t, n)
 		kafkaTool(t, tools+"TopicCommand", "--bootstrap-server", n.bootstrap, "--create", "--topic", "lines", "--partitions", "2", "--config", "segment.bytes=2000000")
 		pipe(t, strings.NewReader("a:1\nb:2\nc:3\nd:4\n"), "java", append(jvm(t), tools+"ConsoleProducer", "--bootstrap-server", n.bootstrap, "--topic", "lines",
 			"--reader-config", filepath.Join(dir, "reader.properties"), "--reader-property", "ignore.error=true", "--reader-property", "parse.headers=false",
@@ -147,7 +151,7 @@ func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 	ask("ConsumerPerformance",
 		asked{args: b + "--topic perf --num-records 600 --group perf --timeout 30000 --command-config {D}/client.properties --command-property client.id=x", mask: []*regexp.Regexp{numbers}},
 		asked{args: b + "--include per.* --num-records 600 --hide-header --fetch-size 100000 --socket-buffer-size 100000 --date-format yyyy", mask: []*regexp.Regexp{numbers}})
-	for _, to := range []string{"--to-earliest", "--to-latest", "--to-offset 1", "--shift-by 1", "--by-duration PT1M", "--to-datetime 2020-01-01T00:00:00.000"} {
+	for _, to := range []string{"--to-earliest", "--to-latest", "--to-offset 1", "--shift-by 1", "--by-duration PT1H", "--to-datetime 2020-01-01T00:00:00.000"} {
 		ask("StreamsResetter", asked{args: b + "--application-id app --input-topics lines --dry-run --force " + to, any: true})
 	}
 	ask("StreamsResetter",
@@ -178,6 +182,32 @@ func TestKafkaToolsPrintTheSameInOtherForms(t *testing.T) {
 		asked{args: admin + "--expire --expiry-time-period -1 --hmac {hmac}", fail: true, after: 2 * time.Second, mask: []*regexp.Regexp{secrets}},
 		asked{args: admin + "--describe"})
 	askRareOptions(ask)
+	const create = "create --worker-config {W}/"
+	ask("ConnectInternalTopics", asked{args: create + "three-replicas", fail: true}, asked{args: create + "unknown-config", fail: true},
+		asked{args: create + "good"}, asked{args: create + "good"})
+	ask("TopicCommand", asked{args: b + "--describe --topic connect-.*", any: true})
+	ask("DumpLogSegments", asked{args: "--files {L}/__remote_log_metadata-0/00000000000000000000.log --remote-log-metadata-decoder",
+		each: regexp.MustCompile(`payload: .*:lines-0, state=.*`)})
+}
+
+// writeWorkers returns a directory with configurations of Connect workers.
+func writeWorkers(t *testing.T, bootstrap string) string {
+	dir := t.TempDir()
+	named := props{"bootstrap.servers": bootstrap, "offset.storage.topic": "connect-offsets", "config.storage.topic": "connect-configs", "status.storage.topic": "connect-status"}
+	good := named.with(props{"offset.storage.replication.factor": "1", "config.storage.replication.factor": "-1", "status.storage.replication.factor": "1",
+		"offset.storage.partitions": "-1", "status.storage.segment.ms": "60000"})
+	for name, p := range map[string]props{"three-replicas": named, "good": good, "unknown-config": good.with(props{"offset.storage.nonsense": "1"})} {
+		must(t, os.Rename(p.write(t, dir), filepath.Join(dir, name)))
+	}
+	return dir
+}
+
+// writeRemoteMetadata writes a record as the plugin of tiered storage does, which is a client too: a partition is to be deleted.
+func writeRemoteMetadata(t *testing.T, n *node) {
+	r := newRPC(t, n, 1)
+	r.create("__remote_log_metadata")
+	value := append([]byte("\x01\x02\x00\x06lines"), make([]byte, 35)...) // frame version, type, version, topic; all numbers are 0
+	must(t, r.client.ProduceSync(t.Context(), &kgo.Record{Topic: "__remote_log_metadata", Value: value}).FirstErr())
 }
 
 // askRareOptions tries what else the tools offer in their help, deprecated names of options included.
