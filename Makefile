@@ -19,6 +19,7 @@ SLOW := \
   TestAWaitingRequestEndsAfterTheIdleTime \
   TestBadBatchesAreRefusedAsByKafka \
   TestClientsFillTheDiskAndNothingIsLost \
+  TestClusterErrorsAsKafka \
   TestCompactionAsKafka \
   TestConnectStandaloneCopiesAFile \
   TestConnectWritesEveryLineOnce \
@@ -27,6 +28,7 @@ SLOW := \
   TestDynamicKeysHaveTheirEffectOnClusters \
   TestEcosystem \
   TestEveryPanelOfTheDashboardHasData \
+  TestFiftyMembersSettle \
   TestFormatAsKafkaStorage \
   TestGroupsAndTransactionsContinueOnTheOtherBroker \
   TestHostileBytesAffectOnlyTheirSender \

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-var update = flag.Bool("update", false, "write dynamic-keys.json")
+var update = flag.Bool("update", false, "write dynamic-keys.json and testdata/cluster_errors.txt")
 
 // A dynamicKey is a key that can change while a broker runs, and how its effect is seen from outside.
 type dynamicKey struct {
