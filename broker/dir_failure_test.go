@@ -102,6 +102,31 @@ func createOnBoth(t *testing.T, n *node, name string, partitions int32) protocol
 	return got.TopicID
 }
 
+func TestALogDirectoryThatVanishesGoesOfflineAndIsNotCreatedAgain(t *testing.T) {
+	for _, idle := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewMem()
+			n, err := start(t, memnet.New(), disk, map[string]string{"log.dirs": "/a,/b", "metadata.log.dir": "/meta"})
+			require.NoError(t, err)
+			id, err := n.createTopic("t", 1)
+			require.NoError(t, err)
+			time.Sleep(20 * time.Second)
+			require.NoError(t, disk.Rename("/a", "/gone"))
+			require.NoError(t, disk.MkdirAll("/a")) // the mount point
+			if idle {
+				time.Sleep(20 * time.Second)
+			} else {
+				_, err = n.produce("t", id, 0, -1, -1, -1, []string{"refused"})
+				require.ErrorIs(t, err, kerr.KafkaStorageError)
+			}
+			require.False(t, n.b.Store().Dirs()[0].Online())
+			created, err := disk.ReadDir("/a")
+			require.NoError(t, err)
+			require.Empty(t, created)
+		})
+	}
+}
+
 // replicasBy lists the partitions of t in a log directory.
 func replicasBy(t *testing.T, n *node, dir string) (list []int32) {
 	resp, err := n.ask(kmsg.NewPtrDescribeLogDirsRequest())

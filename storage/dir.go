@@ -105,9 +105,24 @@ func (d *Dir) fail(err error) {
 	}
 }
 
+// checkPresent takes the directory offline if it has been removed or unmounted. Writes to open files would not show that, and a new
+// partition would be created on the disk underneath.
+func (d *Dir) checkPresent() error {
+	if d.store != nil && d.Online() {
+		if _, err := d.store.o.FS.Stat(d.path + "/" + metaPropertiesName); isNotExist(err) {
+			d.fail(fmt.Errorf("log directory %s has vanished: %w", d.path, storageErr(err)))
+			return d.Err()
+		}
+	}
+	return nil
+}
+
 // beforeCreate is called before a partition's directory is created. It makes sure that no checkpoint still has an entry
 // of a deleted partition of the same name: its recovery point would be used for the new one.
 func (d *Dir) beforeCreate(tp protocol.TopicPartition) error {
+	if err := d.checkPresent(); err != nil {
+		return err
+	}
 	d.mu.Lock()
 	stale := d.deleted[tp]
 	d.mu.Unlock()

@@ -36,6 +36,9 @@ func (s *Store) runFlusher(ctx context.Context) {
 		case <-s.kick:
 		case <-timer.C():
 			timer.Reset(s.o.FlushInterval)
+			for _, d := range s.dirs {
+				_ = d.checkPresent() // it is logged
+			}
 			s.fullDirs() // logs a change also while nobody writes
 		}
 		_ = s.FlushDirty() // a failure is logged
