@@ -47,12 +47,11 @@ func MatchPatterns(match []string) (map[string]*regexp.Regexp, error) {
 		if len(parts) != 2 || !slices.Contains(matchParams, trim(parts[0])) {
 			return nil, invalid("Illegal client matching pattern: " + entry)
 		}
-		pattern := trim(parts[1])
-		_, err := regexp.Compile(pattern) // alone first: "a)(b" is none
+		pattern, err := WholePattern(trim(parts[1]))
 		if err != nil {
 			return nil, invalid("Illegal client matching pattern: " + entry)
 		}
-		patterns[trim(parts[0])] = regexp.MustCompile(`^(?:` + pattern + `)$`)
+		patterns[trim(parts[0])] = pattern
 	}
 	return patterns, nil
 }

@@ -64,6 +64,12 @@ func TestAnIgnoredValueLeavesTheOthersInEffect(t *testing.T) {
 	}
 }
 
+func TestABadValueForAllBrokersThatOneHasOverriddenIsIgnoredByTheOthers(t *testing.T) {
+	f, forAll := static(t, nil), map[string]string{"log.retention.ms": "0"}
+	require.NoError(t, ValidateBrokerChange(f.With(nil, map[string]string{"log.retention.ms": "5"}), false, forAll))
+	require.Empty(t, f.With(forAll, nil).Default)
+}
+
 func TestAListenerDoesNotLoseItsJavaClassUnnoticed(t *testing.T) {
 	stored := map[string]string{"listener.name.x.principal.builder.class": "com.example.Builder"}
 	require.Equal(t, stored, static(t, nil).With(nil, maps.Clone(stored)).Broker)

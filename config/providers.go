@@ -81,7 +81,7 @@ func newProvider(class, prefix string, values map[string]string, disk vfs.FS, en
 		}, err
 	case ours && kind == "EnvVarConfigProvider":
 		name := prefix + ".param.allowlist.pattern"
-		pattern, err := regexp.Compile(`^(?:` + values[name] + `)$`)
+		pattern, err := WholePattern(values[name])
 		if err != nil {
 			return nil, refuse(name, values[name], err.Error())
 		}

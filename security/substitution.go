@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/dohle-io/dohle/config"
 )
 
 // A Substitution replaces what a pattern finds, as Java does. The rules that make a user's name of a certificate's or of a Kerberos
@@ -24,11 +26,15 @@ type part struct {
 // ParseSubstitution reads a pattern and Java's form of a replacement: $1 is what the first group has matched, \x is x.
 func ParseSubstitution(pattern, replacement string) (*Substitution, error) {
 	find, err := regexp.Compile(pattern)
+	var atEnd *regexp.Regexp
+	if err == nil {
+		atEnd, err = config.WholePatternAfter(`(?s:.)`, pattern)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the pattern %q can't be used: %w", pattern, err)
 	}
 	parts, err := parseReplacement(replacement, find.NumSubexp())
-	return &Substitution{find, regexp.MustCompile(`\A(?s:.)(?:` + pattern + `)\z`), parts}, err
+	return &Substitution{find, atEnd, parts}, err
 }
 
 func parseReplacement(s string, groups int) ([]part, error) {

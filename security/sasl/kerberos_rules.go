@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/security"
 )
 
@@ -62,7 +63,7 @@ func parsePrincipalRule(text string) (r principalRule, err error) {
 		}
 	}
 	if m[3] != "" {
-		if r.match, err = regexp.Compile(`\A(?:` + m[3][1:len(m[3])-1] + `)\z`); err != nil {
+		if r.match, err = config.WholePattern(m[3][1 : len(m[3])-1]); err != nil {
 			return r, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/security"
 )
 
@@ -69,7 +70,7 @@ func cutSlash(s string) (before, after string, found bool) {
 }
 
 func (r *rule) compile(pattern, replacement string) (err error) {
-	if r.pattern, err = regexp.Compile(`\A(?:` + pattern + `)\z`); err != nil {
+	if r.pattern, err = config.WholePattern(pattern); err != nil {
 		return fmt.Errorf("the pattern %q can't be used: %w", pattern, err)
 	}
 	if groups := r.pattern.NumSubexp(); groups > 0 {
