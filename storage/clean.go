@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
@@ -24,6 +26,15 @@ type cleanJob struct {
 	view  *view
 	rng   cleaner.Range
 	nowMs int64
+
+	// postponed puts logs that may lack space behind the others, so that they can't keep the cleaner from those: 1 on a full disk,
+	// and for an hour after a pass has found no space, the time of that.
+	postponed int64
+}
+
+// before reports whether j is more urgent than other.
+func (j *cleanJob) before(other *cleanJob) bool {
+	return cmp.Or(cmp.Compare(j.postponed, other.postponed), cmp.Compare(other.rng.Ratio(), j.rng.Ratio()), j.log.tp.Compare(other.log.tp)) < 0
 }
 
 // CleanOne cleans the log that needs it most, in the caller's goroutine, and reports whether there was one. It then
@@ -151,8 +162,7 @@ func (s *Store) dirtiest() (best *cleanJob) {
 		case err != nil && l.Err() == nil && l.view.Load().sameSegments(job.view):
 			s.markUncleanable(l, err)
 		case err != nil || !job.rng.Due():
-		case best == nil, job.rng.Ratio() > best.rng.Ratio(),
-			job.rng.Ratio() == best.rng.Ratio() && l.tp.Compare(best.log.tp) < 0:
+		case best == nil, job.before(best):
 			best = job
 		}
 	}
@@ -171,6 +181,11 @@ func (s *Store) dirtiest() (best *cleanJob) {
 // assess computes which range of a log is to be cleaned.
 func (s *Store) assess(l *Log) (*cleanJob, error) {
 	j := &cleanJob{log: l, view: l.view.Load(), nowMs: s.nowMs()}
+	if at := l.cleanRefusedMs.Load(); at != 0 && j.nowMs-at < time.Hour.Milliseconds() {
+		j.postponed = at
+	} else if l.Dir().space.full.Load() {
+		j.postponed = 1
+	}
 	checkpoint, known := l.Dir().cleanedTo(l.tp)
 	if !known {
 		checkpoint = -1
@@ -233,12 +248,14 @@ func (s *Store) clean(ctx context.Context, w *cleaner.Worker, j *cleanJob) bool 
 	}
 	switch {
 	case err == nil:
+		l.cleanRefusedMs.Store(0)
 		s.took.Store(int64(s.clocks.Real.Now().Sub(began)))
 		return true
 	case errors.Is(err, cleaner.ErrAborted):
 		s.o.CleanerLog.Info().Str("partition", l.home().Partition).Msg("cleaning was aborted")
 	case l.Err() != nil: // closed, or the directory is offline, which is in the log
 	case vfs.NoSpace(err):
+		l.cleanRefusedMs.Store(s.nowMs())
 		s.o.CleanerLog.Warn().Str("partition", l.home().Partition).Msg("the disk has no space to compact the log; it is tried again later")
 	case errors.As(err, new(cleaner.DiskError)):
 		_ = l.fail("clean", err)

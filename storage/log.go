@@ -54,6 +54,8 @@ type Log struct {
 	cfg        atomic.Pointer[LogConfig]
 	configured atomic.Bool // cfg is the topic's own; until then retention and compaction leave the log alone
 
+	cleanRefusedMs atomic.Int64 // when the last pass of the cleaner found no space; 0 if it found some
+
 	view atomic.Pointer[view]
 
 	// files is held by whatever writes, renames or removes the log's files: flush, truncation, retention, the cleaner,

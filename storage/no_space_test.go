@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage/segment"
 )
@@ -137,4 +138,27 @@ func TestRecordsAreFlushedWithoutSpaceForOtherFiles(t *testing.T) {
 		require.Equal(t, end, newTestStore(t, mem.CrashClone(newRand(uint64(end)))).open().log().LogEndOffset())
 	}
 	require.EqualValues(t, 1, l.RecoveryPoint())
+}
+
+func TestLogsWithoutSpaceDoNotKeepTheCleanerFromOthers(t *testing.T) {
+	disk := vfs.NewFault(vfs.NewMem())
+	b := newCompactedStore(t, disk).open()
+	var logs []*Log
+	for _, topic := range []string{"large1", "large2", "small"} {
+		l, err := b.store.Create(protocol.TopicPartition{Topic: topic}, testTopicID, b.cfg, nil)
+		require.NoError(t, err)
+		mustAppend(t, l, kv(1000, "a=1", "a=2"))
+		seal(t, l)
+		logs = append(logs, l)
+	}
+	for i, refused := range []string{"large", "large1", "none"} {
+		disk.Heal()
+		disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Pattern: "*.cleaned", Nth: 1, Last: -1, Err: syscall.ENOSPC, If: func(name string) bool { return strings.Contains(name, refused) }})
+		require.Len(t, listRecords(t, logs[2-i]), 2)
+		for range logs {
+			b.clock.now = b.clock.now.Add(time.Second)
+			b.clean()
+		}
+		require.Equal(t, []string{"1 a=2"}, listRecords(t, logs[2-i]))
+	}
 }
