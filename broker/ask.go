@@ -21,7 +21,7 @@ func IsNode(id string) bool {
 	return ok && err == nil
 }
 
-// Ask sends a request to a broker of the cluster, also to this one, as brokers do among themselves: with all rights.
+// Ask sends a request to a broker of the cluster, also to this one, as brokers do among themselves, and with their rights.
 func (b *Broker) Ask(ctx context.Context, to int32, req kmsg.Request) (kmsg.Response, error) {
 	if !b.roles.Broker {
 		return nil, errors.New("this node is only a controller, and asks no brokers")

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/controller/quorum"
@@ -41,6 +42,11 @@ func ask[P kmsg.Response](v *visit, requests map[int32]kmsg.Request) map[int32]P
 		}
 	}
 	return answers
+}
+
+// note lets the page say so if an error code of a response means that this broker's own principal lacks a right.
+func (v *visit) note(code int16) {
+	v.denied = v.denied || code == kerr.GroupAuthorizationFailed.Code || code == kerr.TopicAuthorizationFailed.Code
 }
 
 // askAll sends the same request to all brokers.
@@ -88,7 +94,7 @@ func (v *visit) offsetsAt(timestamp int64, partitions ...protocol.TopicPartition
 	for _, answer := range ask[*kmsg.ListOffsetsResponse](v, requests) {
 		for _, t := range answer.Topics {
 			for _, p := range t.Partitions {
-				if p.ErrorCode == 0 {
+				if v.note(p.ErrorCode); p.ErrorCode == 0 {
 					offsets[protocol.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
 				}
 			}

@@ -115,6 +115,7 @@ type visit struct {
 	query   url.Values
 
 	silent []int32 // brokers that did not answer
+	denied bool    // see note
 }
 
 // refusal is shown instead of a page.
@@ -165,6 +166,6 @@ func (c *Console) fill(f *frame, r *http.Request, p *page) (err error) {
 	defer cancel()
 	v := &visit{Console: c, request: r.Context(), ctx: ctx, b: b, now: f.Now, path: r.PathValue, query: f.query}
 	f.Content, err = p.content(v)
-	f.Silent = v.silent
+	f.Silent, f.Denied = v.silent, v.denied
 	return err
 }

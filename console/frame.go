@@ -16,6 +16,7 @@ type frame struct {
 	Cluster string
 	Now     time.Time
 	Silent  []int32 // brokers that did not answer
+	Denied  bool    // the authorizer has refused a question
 	Refusal string  // why there is no Content
 	Content any
 

@@ -84,6 +84,7 @@ func (v *visit) measure(list []*groupRow) {
 	}, "classic", "", "consumer", "streams")
 	for _, resp := range ask[*kmsg.OffsetFetchResponse](v, requests) {
 		for _, answer := range resp.Groups {
+			v.note(answer.ErrorCode)
 			g := byID[answer.Group]
 			for _, t := range answer.Topics {
 				if known := img.Topics.ByID(t.TopicID); known != nil {
@@ -135,6 +136,7 @@ func (v *visit) measureShares(list []*groupRow, byID map[string]*groupRow) {
 	}, "share")
 	for _, resp := range ask[*kmsg.DescribeShareGroupOffsetsResponse](v, requests) {
 		for _, answer := range resp.Groups {
+			v.note(answer.ErrorCode)
 			g := byID[answer.GroupID]
 			for _, t := range answer.Topics {
 				for _, p := range t.Partitions {

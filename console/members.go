@@ -41,6 +41,7 @@ func (v *visit) describe(list []*groupRow) {
 	classic := toCoordinators(list, func(req *kmsg.DescribeGroupsRequest, id string) { req.Groups = append(req.Groups, id) }, "classic", "")
 	for _, resp := range ask[*kmsg.DescribeGroupsResponse](v, classic) {
 		for _, d := range resp.Groups {
+			v.note(d.ErrorCode)
 			for _, m := range d.Members {
 				row := byID[d.Group].add(m.MemberID, m.ClientID, m.ClientHost)
 				row.Partitions, _ = group.ReadAssignment(m.MemberAssignment) // none with an error: not a group of consumers
@@ -50,6 +51,7 @@ func (v *visit) describe(list []*groupRow) {
 	consumer := toCoordinators(list, func(req *kmsg.ConsumerGroupDescribeRequest, id string) { req.Groups = append(req.Groups, id) }, "consumer")
 	for _, resp := range ask[*kmsg.ConsumerGroupDescribeResponse](v, consumer) {
 		for _, d := range resp.Groups {
+			v.note(d.ErrorCode)
 			for _, m := range d.Members {
 				row := byID[d.Group].add(m.MemberID, m.ClientID, m.ClientHost)
 				for _, t := range m.Assignment.TopicPartitions {
@@ -61,6 +63,7 @@ func (v *visit) describe(list []*groupRow) {
 	share := toCoordinators(list, func(req *kmsg.ShareGroupDescribeRequest, id string) { req.GroupIDs = append(req.GroupIDs, id) }, "share")
 	for _, resp := range ask[*kmsg.ShareGroupDescribeResponse](v, share) {
 		for _, d := range resp.Groups {
+			v.note(d.ErrorCode)
 			for _, m := range d.Members {
 				row := byID[d.GroupID].add(m.MemberID, m.ClientID, m.ClientHost)
 				for _, t := range m.Assignment.TopicPartitions {
@@ -72,6 +75,7 @@ func (v *visit) describe(list []*groupRow) {
 	streams := toCoordinators(list, func(req *kmsg.StreamsGroupDescribeRequest, id string) { req.Groups = append(req.Groups, id) }, "streams")
 	for _, resp := range ask[*kmsg.StreamsGroupDescribeResponse](v, streams) {
 		for _, d := range resp.Groups {
+			v.note(d.ErrorCode)
 			for _, m := range d.Members {
 				row := byID[d.Group].add(m.MemberID, m.ClientID, m.ClientHost)
 				row.Partitions = topology.ReadBy(d.Topology, m.Assignment.ActiveTasks)

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -119,6 +120,26 @@ func TestABrokerThatHangsIsWaitedForOnceAndNoOtherIsBlamed(t *testing.T) {
 			require.Less(t, time.Since(began), 2*patience, path)
 		}
 	})
+}
+
+func TestWhatTheBrokerMayNotDescribeIsNotShownAsEmpty(t *testing.T) {
+	r := start(t, 1)
+	r.topic("orders", 1, 1)
+	var offsets kadm.Offsets
+	offsets.AddOffset("orders", 0, 0, -1)
+	require.NoError(t, kadm.NewClient(r.client()).CommitAllOffsets(t.Context(), "billing", offsets))
+	require.NotContains(t, r.read("/group?id=billing"), "may not describe")
+	for key, err := range map[kmsg.Key]*kerr.Error{kmsg.DescribeGroups: kerr.GroupAuthorizationFailed, kmsg.OffsetFetch: kerr.GroupAuthorizationFailed, kmsg.ListOffsets: kerr.TopicAuthorizationFailed} {
+		r.control.Intercept(func(req *control.Request) control.Reaction {
+			if req.Key() == key.Int16() {
+				return control.Fail(err)
+			}
+			return control.Pass()
+		}, true)
+		page := r.read("/group?id=billing")
+		require.Contains(t, page, "may not describe")
+		require.NotContains(t, page, "no offsets yet")
+	}
 }
 
 func TestReadingInTheConsoleIsNoMistakeOfAClient(t *testing.T) {
