@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -83,4 +84,19 @@ func TestAHigherLimitLetsWaitingConnectionsIn(t *testing.T) {
 	most.Store(2)
 	r.LimitsChanged()
 	second.nextID()
+}
+
+func TestListenersAreCountedWhileTheyChange(t *testing.T) {
+	r := start(t, rows{}, nil)
+	var all sync.WaitGroup
+	all.Go(func() {
+		for range 100 {
+			assert.NoError(t, r.Add(Listener{Name: "MORE", Host: "localhost"}))
+			r.Remove("MORE")
+		}
+	})
+	for range 1000 {
+		assert.Contains(t, r.Listeners(), testListener)
+	}
+	all.Wait()
 }

@@ -163,7 +163,7 @@ type ListenerStats struct {
 func (s *Server) Listeners() map[string]ListenerStats {
 	all := map[string]ListenerStats{}
 	open := s.admission.countByListener()
-	for _, l := range s.listeners {
+	for _, l := range s.bound() {
 		all[l.Name] = ListenerStats{open[l.Name], l.counts.accepted.Load(), l.counts.loggedIn.Load(), l.counts.refused.Load()}
 	}
 	return all
