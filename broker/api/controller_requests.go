@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/broker/server"
@@ -50,7 +51,7 @@ func (h *Handlers) changes(c *server.Ctx, req kmsg.Request) *throttle.Changes {
 func callOf(c *server.Ctx, req kmsg.Request) controller.Call {
 	call := controller.Call{Principal: c.Principal, ClientHost: ipOf(c.Client).String(), Deadline: deadlineOf(c, req), Forwarded: c.Conn == nil}
 	if c.Header.ClientID != nil {
-		call.ClientID = *c.Header.ClientID
+		call.ClientID = fmt.Sprintf("%.249s", *c.Header.ClientID) // the log has it once for each change
 	}
 	if c.Conn != nil {
 		call.Connection = c.Conn.ID
