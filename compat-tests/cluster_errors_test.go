@@ -129,6 +129,7 @@ func (c *ailing) withTooFewReplicas() {
 	c.ask("too few replicas of the groups", groups)
 	c.needReplicas(offsetsTopic, 1)
 	c.needReplicas(shareStateTopic, 2)
+	c.connect(1, "t", []question{initializeState})[0].call(initializeState) // so that no question comes before the first write
 	c.ask("too few replicas of the share state", states)
 	c.needReplicas(shareStateTopic, 1)
 	c.nodes[1].restart(c.t)
