@@ -273,3 +273,19 @@ func TestOnlyPartitionsThatExistAreSummarized(t *testing.T) {
 		require.Equal(t, kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: 9, StartOffset: -1, Lag: -1}, topics[0].Partitions[2])
 	})
 }
+
+func TestSubscriptionsToMissingTopicsAreBounded(t *testing.T) {
+	names := make([]string, 20_000)
+	for i := range names {
+		names[i] = fmt.Sprint("missing-", i)
+	}
+	withShares(t, nil, func(t *testing.T, s shareStorm, _ func()) {
+		require.NoError(t, s.client("g", "a", names...).beat())
+		require.NoError(t, s.client("g", "b", "t", names[0]).beat())
+		require.ErrorIs(t, s.client("g", "c", "one-more").beat(), kerr.InvalidRequest)
+	})
+	r := newConsumerRig(t, nil)
+	r.consumer("g", "a", names...).beat()
+	c := r.consumer("g", "c", "one-more")
+	require.Equal(t, kerr.InvalidRequest.Code, c.send(c.request()).ErrorCode)
+}

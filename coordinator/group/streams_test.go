@@ -268,6 +268,8 @@ func TestWhatAMemberSendsIsBounded(t *testing.T) {
 	a.next.UserEndpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: long}
 	require.Contains(t, text(a.beat().ErrorMessage), "255 bytes")
 	require.Contains(t, text(r.streamsThread("b", long).beat().ErrorMessage), "255 bytes")
+	a.next.ClientTags = slices.Grow(a.next.ClientTags, 101)[:101]
+	require.Contains(t, text(a.beat().ErrorMessage), "100 client tags")
 	huge := strings.Repeat("x", 4<<20)
 	large := r.streamsThread("b", "b").next
 	large.Topology.Subtopologies[0].SubtopologyID = huge

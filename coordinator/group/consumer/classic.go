@@ -50,6 +50,9 @@ func (g *Group) ClassicJoin(t coordinator.Turn, by membership.Caller, req *kmsg.
 	if err != nil {
 		return none, kerr.InconsistentGroupProtocol // from 4.4 on; before, it was an unknown error
 	}
+	if err := g.CheckTopics(sub.Topics); err != nil {
+		return none, err
+	}
 
 	rebalanceMs := req.RebalanceTimeoutMillis
 	if req.Version == 0 {

@@ -104,6 +104,9 @@ func (g *Group) heartbeat(d *membership.Decision, by membership.Caller, req *kms
 	if err != nil {
 		return err
 	}
+	if err := g.CheckTopics(req.SubscribedTopicNames); err != nil {
+		return err
+	}
 	m := old.Updated(by, req.InstanceID, req.RackID, req.RebalanceTimeoutMillis, req.SubscribedTopicNames)
 	m.Details = Details{Regex: cmp.Or(req.SubscribedTopicRegex, old.Details.Regex), Assignor: cmp.Or(req.ServerAssignor, old.Details.Assignor)}
 

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Subscriptions counts the subscribers of each topic of a group.
@@ -78,6 +80,31 @@ func (g *Core[K, D]) Drop() {
 	for topic, c := range g.Topics {
 		g.Subscribe(topic, -c.Names, -c.Indirect)
 	}
+}
+
+// maxMissingTopics is how many topics that don't exist a group may subscribe to. Each costs memory, and time in every rebalance.
+const maxMissingTopics = 20_000
+
+// CheckTopics refuses the topics that a request names if they add missing ones beyond the group's limit.
+func (g *Core[K, D]) CheckTopics(names []string) error {
+	missing := 0
+	for _, name := range names {
+		if _, known := g.Topics[name]; !known && g.Partition.Image.Topics.ByName(name) == nil {
+			missing++
+		}
+	}
+	if missing == 0 || missing+len(g.Topics) <= maxMissingTopics {
+		return nil
+	}
+	for name := range g.Topics {
+		if g.Partition.Image.Topics.ByName(name) == nil {
+			missing++
+		}
+	}
+	if missing > maxMissingTopics {
+		return Refuse(kerr.InvalidRequest, "A group can subscribe to at most %d topics that don't exist.", maxMissingTopics)
+	}
+	return nil
 }
 
 // TopicsWith returns the subscriptions that the group has with the topic names of m, which may be nil, and without those

@@ -77,6 +77,9 @@ func (g *Group) heartbeat(d *membership.Decision, by membership.Caller, req *kms
 	if err != nil {
 		return err
 	}
+	if err := g.CheckTopics(req.SubscribedTopicNames); err != nil {
+		return err
+	}
 	m := old.Updated(by, nil, req.RackID, -1, req.SubscribedTopicNames)
 	changed := g.WriteMember(d, old, m) && !slices.Equal(old.Topics, m.Topics)
 

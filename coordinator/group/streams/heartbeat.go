@@ -26,6 +26,9 @@ const (
 	statusMissingTags       int8 = 6
 )
 
+// maxTags limits the client tags of a member. Applications have a few, such as their zone.
+const maxTags = 100
+
 // Answer is the response to a heartbeat, and the internal topics that must be created for its group.
 type Answer struct {
 	*kmsg.StreamsGroupHeartbeatResponse
@@ -128,6 +131,9 @@ func (b *beat) updateMember() (err error) {
 	}
 	if req.ProcessID != nil && len(*req.ProcessID) > topology.MaxName || req.UserEndpoint != nil && len(req.UserEndpoint.Host) > topology.MaxName {
 		return invalid("ProcessId and the host of UserEndpoint can have %d bytes at most.", topology.MaxName)
+	}
+	if len(req.ClientTags) > maxTags {
+		return invalid("A member can have %d client tags at most.", maxTags)
 	}
 	b.m = b.old.Updated(b.by, req.InstanceID, req.RackID, req.RebalanceTimeoutMillis, nil)
 	is := &b.m.Details
