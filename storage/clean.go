@@ -81,18 +81,8 @@ func (s *Store) CompactAll(ctx context.Context, cleaned func(protocol.TopicParti
 // takeForCleaning marks a log as being cleaned, after the pass that may be under way. It reports false if the log cannot be
 // cleaned.
 func (s *Store) takeForCleaning(l *Log) bool {
-	take := func() (taken, busy bool) {
-		s.mu.RLock()
-		defer s.mu.RUnlock()
-		s.cleanMu.Lock()
-		defer s.cleanMu.Unlock()
-		if taken = s.mayClean(l); taken {
-			s.cleaning[l] = true
-		}
-		return taken, !taken && s.cleaning[l]
-	}
 	for {
-		taken, busy := take()
+		taken, busy := s.tryTakeForCleaning(l)
 		if !busy {
 			return taken
 		}
@@ -104,6 +94,18 @@ func (s *Store) takeForCleaning(l *Log) bool {
 	}
 }
 
+// tryTakeForCleaning is takeForCleaning without the wait; busy says that a pass is under way.
+func (s *Store) tryTakeForCleaning(l *Log) (taken, busy bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	s.cleanMu.Lock()
+	defer s.cleanMu.Unlock()
+	if taken = s.mayClean(l); taken {
+		s.cleaning[l] = true
+	}
+	return taken, !taken && s.cleaning[l]
+}
+
 func (s *Store) endCleaning(l *Log) {
 	s.cleanMu.Lock()
 	defer s.cleanMu.Unlock()
@@ -112,7 +114,7 @@ func (s *Store) endCleaning(l *Log) {
 }
 
 func (s *Store) cleanOne(ctx context.Context, w *cleaner.Worker) (cleaned bool) {
-	if job := s.dirtiest(); job != nil {
+	if job := s.nextJob(); job != nil {
 		cleaned = s.clean(ctx, w, job)
 	}
 	for _, l := range s.compacted() {
@@ -149,7 +151,23 @@ func (s *Store) mayClean(l *Log) bool {
 	return l.cfg.Load().Compact && l.configured.Load() && l.Err() == nil && !s.cleaning[l] && s.uncleanable[l] == nil && s.futures[l.tp] == nil
 }
 
-// dirtiest picks the due log with the largest share of dirty bytes and marks it as being cleaned.
+// nextJob marks the log that needs it most as being cleaned; nil if none is due. The log is assessed again once it is marked: until then
+// another thread may have replaced its segments.
+func (s *Store) nextJob() *cleanJob {
+	for best := s.dirtiest(); best != nil; best = s.dirtiest() {
+		if taken, _ := s.tryTakeForCleaning(best.log); !taken {
+			continue
+		}
+		job, err := s.assess(best.log)
+		if err == nil && job.rng.Due() {
+			return job
+		}
+		s.endCleaning(best.log)
+	}
+	return nil
+}
+
+// dirtiest picks the due log with the largest share of dirty bytes.
 func (s *Store) dirtiest() (best *cleanJob) {
 	most := 0.0
 	defer func() { s.looked(s.clocks.Real.Now(), most) }()
@@ -166,15 +184,6 @@ func (s *Store) dirtiest() (best *cleanJob) {
 			best = job
 		}
 	}
-	if best == nil {
-		return nil
-	}
-	s.cleanMu.Lock()
-	defer s.cleanMu.Unlock()
-	if s.cleaning[best.log] { // another thread has taken it
-		return nil
-	}
-	s.cleaning[best.log] = true
 	return best
 }
 
@@ -238,7 +247,7 @@ func (v *view) facts(checkpoint int64, c *LogConfig) (*cleaner.LogFacts, error) 
 	return f, nil
 }
 
-// clean does one pass over a log that dirtiest has marked as being cleaned.
+// clean does one pass over a log that is marked as being cleaned.
 func (s *Store) clean(ctx context.Context, w *cleaner.Worker, j *cleanJob) bool {
 	l, began := j.log, s.clocks.Real.Now()
 	defer s.endCleaning(l)

@@ -97,9 +97,9 @@ func TestTruncationAndPolicyChangeAbortCleaning(t *testing.T) { // KAFKA-7322, 6
 					seal(t, l)
 				}
 			}
-			job := b.store.dirtiest()
+			job := b.store.nextJob()
 			require.NotNil(t, job)
-			require.Nil(t, b.store.dirtiest(), "one thread at a time")
+			require.Nil(t, b.store.nextJob(), "one thread at a time")
 			require.NoError(t, change(b, l))
 			w := cleaner.NewWorker(b.store.clocks.Real, &b.store.throttle)
 			w.Use(DefaultCleanerConfig())

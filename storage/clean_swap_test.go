@@ -351,3 +351,45 @@ func TestTheCleanerUsesTheBrokersClock(t *testing.T) {
 		require.NoError(t, s.Close())
 	})
 }
+
+// hookedClock calls a function whenever it is read.
+type hookedClock struct {
+	clock.Clock
+	read func()
+}
+
+func (c hookedClock) Now() time.Time {
+	c.read()
+	return c.Clock.Now()
+}
+
+// A thread reads the clock for each log that it assesses. At each of these moments another one cleans all that it can.
+func TestAThreadDoesNotCleanSegmentsThatAnotherHasReplaced(t *testing.T) {
+	for moment := 1; moment <= 4; moment++ {
+		b := newCompactedStore(t, vfs.NewMem())
+		o, left := b.options(), 0
+		o.Clocks.Broker = hookedClock{o.Clocks.Broker, func() {
+			if left--; left == 0 {
+				for b.clean() {
+					b.store.RemoveDue()
+				}
+			}
+		}}
+		var err error
+		b.store, err = Open(o)
+		require.NoError(t, err)
+		for p := range int32(3) {
+			l, err := b.store.Create(protocol.TopicPartition{Topic: "t", Partition: p}, testTopicID, b.cfg, nil)
+			require.NoError(t, err)
+			mustAppend(t, l, kv(1000, "a=1", "a=2"))
+			seal(t, l)
+		}
+		left = moment
+		b.clean()
+		require.Empty(t, b.store.Uncleanable())
+		for _, l := range b.store.All() {
+			require.NoError(t, l.Err(), "moment %d", moment)
+			require.Equal(t, []string{"1 a=2"}, listRecords(t, l))
+		}
+	}
+}
