@@ -310,6 +310,10 @@ func (h *heartbeats) send(ctx context.Context) (time.Duration, error) {
 	if before == gone {
 		return time.Hour, nil
 	}
+	// With metadata that stands still, a leader takes no restarted follower back. Its session must end while others are in sync.
+	if before == running && h.b.quorum.WaitsForSpace() {
+		return replacedCheck, nil
+	}
 	timed, cancel := clock.WithTimeout(ctx, h.timeout())
 	resp, err := h.b.channel.SendOnce(timed, req)
 	cancel()

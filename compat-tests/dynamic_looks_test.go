@@ -227,7 +227,7 @@ func fileSize(b *dynamicBroker) string {
 }
 
 // onDisk returns a function that asks Linux (6.5 or later) whether a segment has unwritten pages. It does so after several records in
-// turn, because all logs are flushed now and then anyway.
+// turn, because all logs are flushed now and then anyway. It fails while other programs keep syncing the file system.
 func onDisk(when func(ok func() bool) bool) func(*dynamicBroker) string {
 	return func(b *dynamicBroker) string {
 		topic := b.topicOf()

@@ -48,8 +48,11 @@ func keepFull(t *testing.T, n *clusterNode) (free func()) {
 func TestANodeWithAFullMetadataDiskSendsItsClientsAway(t *testing.T) {
 	c, get := withOneSmallDisk(t, startDohle, props{})
 	full, f := c.nodes[2], filler{t: t, seeds: seeds(c.nodes[0].bootstrap)}
+	full.stop(patience) // so that it is not the active controller, whose end would fence it anyway
+	eventually(t, patience, "another controller is active", func() bool { return newTopic(c.dynamicBroker) == "NONE" })
+	full.restart(t)
 	c.create("orders", 3, 1, 2)
-	writer, reader := f.client(), filler{t: t, seeds: seeds(full.bootstrap)}.client(kgo.ConsumeTopics("orders"))
+	writer, reader := f.client(kgo.RecordDeliveryTimeout(patience)), filler{t: t, seeds: seeds(full.bootstrap)}.client(kgo.ConsumeTopics("orders"))
 	defer writer.Close()
 	defer reader.Close()
 	passes := func(value string) {
@@ -65,17 +68,7 @@ func TestANodeWithAFullMetadataDiskSendsItsClientsAway(t *testing.T) {
 	if page := get("/"); !strings.Contains(page, "waits for space on the disk of "+full.data()) || strings.Contains(page, "Start the controllers") {
 		t.Errorf("the console says\n%s", page)
 	}
-	// Its heartbeats keep it registered until another controller becomes active, of which it does not learn.
-	for range 20 {
-		for _, n := range c.nodes[:2] {
-			if !strings.Contains(get("/ready"), "have taken over") {
-				n.kill()
-				n.restart(t)
-				c.awaited(func() (string, bool) { return "", c.leader("orders") != "broker 3 leads" })
-				time.Sleep(2 * moment)
-			}
-		}
-	}
+	eventually(t, patience, "the others take over", func() bool { return strings.Contains(get("/ready"), "have taken over") })
 	if got := answered(dialFrom(full.bootstrap)); got != "closed" {
 		t.Fatalf("a new client is %s; /ready says %s", got, get("/ready"))
 	}
