@@ -93,6 +93,8 @@ func TestAMemberThatFillsTheWindowCanSoonAcknowledge(t *testing.T) {
 		require.Equal(t, 200*time.Millisecond, waited(holder))
 		require.Equal(t, time.Second, waited(other))
 		require.Equal(t, time.Second, waited(holder))
+		shareJobs(t, b, 0, "share.record.lock.duration.ms", "15000")
+		require.Equal(t, time.Second, waited(holder))
 	})
 }
 

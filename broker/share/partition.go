@@ -26,6 +26,7 @@ type partition struct {
 	ctx         context.Context // ends when the partition is dropped; its cause is the error for requests
 	cancel      context.CancelCauseFunc
 	work        signal      // for run
+	loaded      atomic.Bool // window is set; for those who hold Manager.mu
 	doubted     atomic.Bool // run is to check that the stored state was not reset
 
 	seen     *replica.State // the log's role when it was looked at last; guarded by Manager.mu
@@ -96,9 +97,25 @@ func (p *partition) expireLocked(now int64, set *settings) {
 }
 
 // unlock releases the records of a member, or of all if it is "", and returns their number. run stores that.
-func (p *partition) unlock(member string) (records int64) {
+func (p *partition) unlock(member string) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.unlockLocked(member)
+}
+
+// unlockSession releases the records of a session that ends, unless its member has opened another one, which has them now.
+func (p *partition) unlockSession(s *session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.m.mu.Lock()
+	replaced := s.closed
+	p.m.mu.Unlock()
+	if !replaced {
+		p.unlockLocked(s.member)
+	}
+}
+
+func (p *partition) unlockLocked(member string) (records int64) {
 	if p.window != nil {
 		records = p.window.Unlock(member, inflight.Never, &p.m.settings(p.group).Rules)
 	}
@@ -177,5 +194,6 @@ func (p *partition) heldFor(member string) (age time.Duration, ok bool) {
 			until, ok = max(until, l.Until), true
 		}
 	}
-	return time.Duration(p.m.now()+p.m.settings(p.group).LockMillis-until) * time.Millisecond, ok
+	age = time.Duration(p.m.now()+p.m.settings(p.group).LockMillis-until) * time.Millisecond
+	return age.Abs(), ok // negative if the duration of locks was lowered since
 }

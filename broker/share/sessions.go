@@ -143,12 +143,17 @@ func (m *Manager) end(s *session) (changed []*partition) {
 	}
 	m.mu.Unlock()
 	for _, p := range changed { // while the session exists, so that the partition is not dropped before
-		p.unlock(s.member)
+		p.unlockSession(s)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !s.closed {
 		m.removeLocked(s)
+	}
+	for _, p := range s.group.partitions {
+		if len(s.group.sessions) == 0 && !p.loaded.Load() { // nobody waits for it any more
+			m.dropLocked(p, kerr.NotLeaderForPartition)
+		}
 	}
 	return changed
 }

@@ -43,6 +43,7 @@ func (p *partition) load() error {
 		p.warn(nil).Int64("position", p.window.End()).Int64("end", end).
 			Msg("a share group is ahead of the log, as after an unclean election, and will skip new records: reset its offsets")
 	}
+	p.loaded.Store(true)
 	p.archiveLocked(true)
 	p.m.o.Changed()
 	p.wakeLocked()
