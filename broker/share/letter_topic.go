@@ -46,7 +46,7 @@ func CheckLetterTopic(img *metadata.Image, broker config.View, name string) erro
 	case exists && !config.ErrorsDeadletterqueueGroupEnable.Get(config.TopicView(broker, img.Configs.Topic(name))):
 		return fmt.Errorf("set errors.deadletterqueue.group.enable=true on topic %s", name)
 	case !exists && !config.ErrorsDeadletterqueueAutoCreateTopicsEnable.Get(broker):
-		return fmt.Errorf("create topic %s, or set errors.deadletterqueue.auto.create.topics.enable=true on the brokers", name)
+		return fmt.Errorf("create topic %s with errors.deadletterqueue.group.enable=true, or set errors.deadletterqueue.auto.create.topics.enable=true on the brokers", name)
 	}
 	return nil
 }
