@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -59,6 +60,10 @@ func TestKafkaTransactionToolsPrintTheSame(t *testing.T) {
 			must(t, p.ProduceSync(ctx, kgo.StringRecord(id)).FirstErr())
 			if id == "ended" {
 				must(t, p.EndTransaction(ctx, kgo.TryCommit))
+				eventually(t, patience, "the marker is written", func() bool { // Apache Kafka answers before
+					ends, err := kadm.NewClient(p).ListEndOffsets(ctx, "orders")
+					return err == nil && ends["orders"][0].Offset == 2
+				})
 			}
 		}
 	}
