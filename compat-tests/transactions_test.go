@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // kcat writes its input in one transaction. clients/transactions_test.go has the other clients.
@@ -61,8 +61,10 @@ func TestKafkaTransactionToolsPrintTheSame(t *testing.T) {
 			if id == "ended" {
 				must(t, p.EndTransaction(ctx, kgo.TryCommit))
 				eventually(t, patience, "the marker is written", func() bool { // Apache Kafka answers before
-					ends, err := kadm.NewClient(p).ListEndOffsets(ctx, "orders")
-					return err == nil && ends["orders"][0].Offset == 2
+					req := kmsg.NewPtrListOffsetsRequest()
+					req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -1}}}}
+					ends, err := req.RequestWith(ctx, p)
+					return err == nil && ends.Topics[0].Partitions[0].Offset == 2
 				})
 			}
 		}
