@@ -71,6 +71,10 @@ func startWith(t *testing.T, o broker.Options) (*node, error) {
 	}
 	n := &node{t: t, b: b, client: peer.New(peer.Options{Net: net, Clock: clock.Machine, Log: zerolog.Nop(), ClientID: "test"})}
 	t.Cleanup(func() { _ = n.stop() })
+	// A start does not wait for the registration of the controller. A fault that a test injects must not hit that write.
+	for b.IsController() && b.Err() == nil && b.Image().Level().ControllerRegistrationSupported() && b.Image().Controllers.Get(o.Config.NodeID()) == nil {
+		require.NoError(t, clock.Sleep(ctx, clock.Machine, time.Millisecond))
+	}
 	return n, nil
 }
 

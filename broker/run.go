@@ -416,10 +416,13 @@ func (b *Broker) registerController(ctx context.Context) error {
 		if b.controllerRegistrationDue(img, incarnation) {
 			timed, cancel := clock.WithTimeout(ctx, 5*time.Second)
 			resp, err := b.channel.Send(timed, b.controllerRegistration(incarnation))
-			cancel()
 			if err == nil {
 				err = kerr.ErrorForCode(resp.(*kmsg.ControllerRegistrationResponse).ErrorCode)
 			}
+			if err == nil { // images from before the registration may still come, and are no reason to repeat it
+				err = waitFor(timed, b.images, func(img *metadata.Image) bool { return !b.controllerRegistrationDue(img, incarnation) })
+			}
+			cancel()
 			if err != nil {
 				if err := clock.Sleep(ctx, b.o.Clocks.Real, 100*time.Millisecond); err != nil {
 					return err

@@ -316,3 +316,17 @@ func TestDevOpensWhatItMadeAndRefusesTheRest(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 5, works(t, o).NodeID)
 }
+
+// Images that come between a controller's registration and its record do not make it register again.
+func TestEveryFirstStartWritesTheSameNumberOfRecords(t *testing.T) {
+	ends := map[int64]int{}
+	for range 20 {
+		synctest.Test(t, func(t *testing.T) {
+			n, err := start(t, memnet.New(), vfs.NewMem(), nil)
+			require.NoError(t, err)
+			synctest.Wait()
+			ends[n.b.Image().Offset]++
+		})
+	}
+	require.Len(t, ends, 1)
+}
