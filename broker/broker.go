@@ -59,8 +59,9 @@ type Broker struct {
 	gossip         *discovery.Gossip // nil without seeds
 	authorizer     *acl.Authorizer   // nil: everybody may do everything
 	shares         *share.Manager
-	started        atomic.Bool // see Starting
-	replaced       atomic.Bool // see Replaced
+	started        atomic.Bool               // see Starting
+	replaced       atomic.Bool               // see Replaced
+	publishing     atomic.Pointer[time.Time] // since when publish runs; nil while it does not
 	toBrokers      *peer.Client
 	amongBrokers   *peer.Credentials // for the listener that brokers use among themselves
 	reconfigured   chan struct{}     // one slot: the broker's configuration has changed since the certificates were looked at
@@ -223,6 +224,8 @@ func (b *Broker) hasThisRegistration(img *metadata.Image) bool {
 
 // publish passes a new image to the clients' quotas and subscriptions, to the replicas and then to the coordinators.
 func (b *Broker) publish(img *metadata.Image, delta *metadata.Delta) {
+	b.publishing.Store(new(b.o.Clocks.Real.Now()))
+	defer b.publishing.Store(nil)
 	if len(delta.Quotas().Changed()) > 0 {
 		b.clients.Set(img.Quotas)
 	}

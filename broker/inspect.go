@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -53,6 +54,19 @@ func (b *Broker) Quorum() *quorum.Node { return b.quorum }
 
 // Uncreated returns why this broker has just failed to create an internal topic, or "", and what helps, if that is known.
 func (b *Broker) Uncreated(topic string) (why, help string) { return b.dispatcher.Uncreated(topic) }
+
+// stalledAfter is far longer than a working disk needs for the largest change of the metadata.
+const stalledAfter = time.Minute
+
+// Stalled returns an error while one change of the metadata takes too long to apply. The node learns of no later change meanwhile.
+func (b *Broker) Stalled() error {
+	since := b.publishing.Load()
+	if since == nil || b.o.Clocks.Real.Now().Sub(*since) < stalledAfter {
+		return nil
+	}
+	return fmt.Errorf("this node has been applying one change of the metadata since %s: a log directory or a file of a listener does not answer",
+		since.Format(time.RFC3339))
+}
 
 // EndOffsets returns the high watermarks of partitions. Those without a replica here that is in sync are asked of their leaders; what
 // nobody answers before ctx ends is left out.

@@ -54,6 +54,10 @@ func (v *visit) overview() (any, error) {
 	})
 	s.silent, v.silent = v.silent, nil
 	o := &overview{Problems: append(s.problems(), v.uncreatedTopics(img)...), Brokers: brokersOf(img, s.silent)}
+	if err := v.b.Stalled(); err != nil {
+		o.Problems = slices.Insert(o.Problems, 0, problem{What: "Changes don't take effect, because " + err.Error() + "." + lastKnown,
+			Do: "Check the disks and network file systems of this machine, or stop the node so that others take over."})
+	}
 	if len(s.silent) == 0 { // or the page would wait for them again
 		o.Problems = append(o.Problems, v.groupProblems(img)...)
 	}

@@ -141,6 +141,9 @@ func (e *Endpoint) obstacle() error {
 	if err := e.failure(); err != nil {
 		return err
 	}
+	if err := b.Stalled(); err != nil {
+		return err
+	}
 	if err := b.Starting(); err != nil {
 		return fmt.Errorf("the node is starting: %w", err)
 	}

@@ -17,8 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/broker"
+	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/control"
 	"github.com/dohle-io/dohle/internal/memnet"
 	"github.com/dohle-io/dohle/internal/vfs"
@@ -130,6 +132,37 @@ func TestTheProbeTellsThatAStartWaitsForSpace(t *testing.T) {
 		require.NoError(t, err)
 		defer b.Stop(t.Context())
 		require.EqualError(t, <-told, "the node is starting: the metadata log waits for space on its disk")
+		require.NoError(t, e.obstacle())
+	})
+}
+
+func TestANodeThatHangsInAChangeOfTheMetadataIsNotReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewFault(vfs.NewMem())
+		o, _, err := broker.Dev(broker.DevOptions{FS: disk, Dir: "/data"})
+		require.NoError(t, err)
+		var e Endpoint
+		o.Net, o.Log, o.Starts = memnet.New(), zerolog.Nop(), e.Show
+		b, err := broker.Start(t.Context(), o)
+		require.NoError(t, err)
+		defer b.Stop(t.Context())
+		disk.Fail(vfs.Rule{Kinds: vfs.KindList, Pattern: "on-nfs.pem", Nth: 1, Wait: func() { time.Sleep(2 * time.Minute) }})
+		change := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}
+		for key, value := range map[string]string{
+			"listeners":                               strings.Join(config.Listeners.Get(o.Config), ",") + ",SSL://127.0.0.1:9094",
+			"listener.security.protocol.map":          "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+			"listener.name.ssl.ssl.keystore.type":     "PEM",
+			"listener.name.ssl.ssl.keystore.location": "/on-nfs.pem",
+		} {
+			change.Configs = append(change.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
+		}
+		_, err = b.AskController(t.Context(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{change}})
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		require.NoError(t, e.obstacle())
+		time.Sleep(time.Minute)
+		require.ErrorContains(t, e.obstacle(), "has been applying one change of the metadata since")
+		time.Sleep(time.Minute)
 		require.NoError(t, e.obstacle())
 	})
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/broker/server"

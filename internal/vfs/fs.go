@@ -181,6 +181,14 @@ func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 	return buf[:n], nil
 }
 
+// ReadRegularFile is ReadFile for a name that may have come over the network. It refuses pipes and devices, which can block for ever.
+func ReadRegularFile(fsys FS, name string, limit int64) ([]byte, error) {
+	if info, err := fsys.Stat(name); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return nil, &fs.PathError{Op: "read", Path: name, Err: errors.New("not a regular file")}
+	}
+	return ReadFile(fsys, name, limit)
+}
+
 // Same reports whether two names are the same file or directory, for example through a link. In memory there are no
 // links.
 func Same(fsys FS, a, b string) bool {

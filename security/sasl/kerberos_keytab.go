@@ -73,7 +73,7 @@ func (k *keytabFile) read() error {
 	if k.keys != nil && info.ModTime().Equal(k.changed) {
 		return nil
 	}
-	data, err := vfs.ReadFile(k.fs, k.path, maxKeytab)
+	data, err := vfs.ReadRegularFile(k.fs, k.path, maxKeytab)
 	if err != nil {
 		return fmt.Errorf("the keytab can't be read: %w", err)
 	}

@@ -58,7 +58,7 @@ func read(view config.View, fsys vfs.FS) (settings, error) {
 		if f.name == "" {
 			continue
 		}
-		data, err := vfs.ReadFile(fsys, f.name, maxStoreBytes)
+		data, err := vfs.ReadRegularFile(fsys, f.name, maxStoreBytes)
 		if err != nil {
 			var at *fs.PathError
 			if errors.As(err, &at) {
