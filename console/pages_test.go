@@ -57,7 +57,7 @@ func TestThePagesTellWhatClientsDid(t *testing.T) {
 	require.Regexp(t, `First offset End offset Size Leader Replicas on brokers 0 0 3 \d+ B [123] .* 1 0 1 \d+ B [123] `, topic)
 	require.Contains(t, topic, "retention.ms 60000")
 
-	require.Contains(t, r.read("/groups"), "billing 2+ 1 Stable orders")
+	require.Contains(t, r.read("/groups"), "billing 2+ 1 Stable classic orders")
 	group := r.read("/group?id=billing")
 	require.Contains(t, group, "Stable, 1 member, lag 2. In 1 partition it has committed nothing yet.")
 	require.Contains(t, group, "orders-0 2 1 3 biller orders-1 none 1 biller")

@@ -24,7 +24,8 @@
 // Goroutines and locks. Requests run on their connection's goroutine. Each share partition has one that loads it and
 // ends expired locks, and one more while it has dead letters to write. Manager.mu guards groups and sessions,
 // partition.mu a window and its waiters; it may be taken before Manager.mu, never after. partition.mu is held while
-// batch headers are read, but never while another broker or a replica is waited for.
+// batch headers are read, but never while another broker or a replica is waited for. Two semaphores bound the
+// memory of dead letters: a writer takes one of Manager.letterSlots, then one of originalSlots, with no lock held.
 //
 // KIPs: 932, 1191 (dead letters), 1206 (record limit), 1222 (renewal), 1226 (lag).
 package share

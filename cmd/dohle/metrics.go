@@ -42,7 +42,7 @@ func serveMetrics(log zerolog.Logger, otherwise string, nodes []broker.Options, 
 		}
 		if err != nil {
 			closeAll()
-			return nil, fmt.Errorf("dohle.metrics.address=%s: %w", address, err)
+			return nil, fmt.Errorf("dohle.metrics.address=%s: %w; give that key a host of this machine and a free port, or port 0 for any", address, err)
 		}
 		open = append(open, e)
 		nodes[i].ShowsClientMetrics = true

@@ -26,14 +26,14 @@ var Vars = kong.Vars{"position": positionHelp}
 
 const positionHelp = "beginning, end, an offset, a time (2026-01-31T12:00:00Z) or how long ago (10m)"
 
-// UnmarshalText reads what positionHelp describes.
+// UnmarshalText reads what positionHelp describes, and the words that Kafka's tools have for beginning and end.
 func (p *position) UnmarshalText(b []byte) error {
 	text := string(b)
 	switch text {
-	case "beginning":
+	case "beginning", "earliest":
 		p.offset = beginning
 		return nil
-	case "end":
+	case "end", "latest":
 		p.offset = end
 		return nil
 	}
