@@ -14,7 +14,7 @@ FUZZTIME      ?= 30s
 
 # Tests of compat that take long for what they find: LONG=1 runs them, or RUN with a name.
 SLOW := \
-  TestAFullFollowerStaysOutAndDeletes \
+  TestAFullFollowerDeletesWhatItsLeaderDeletes \
   TestANodeWithAFullMetadataDiskSendsItsClientsAway \
   TestAWaitingRequestEndsAfterTheIdleTime \
   TestBadBatchesAreRefusedAsByKafka \

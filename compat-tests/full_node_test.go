@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -82,8 +81,8 @@ func TestANodeWithAFullMetadataDiskSendsItsClientsAway(t *testing.T) {
 	}
 }
 
-// A follower without space stays out of the ISR of an idle partition, deletes what its leader deletes, and joins with the space of that.
-func TestAFullFollowerStaysOutAndDeletes(t *testing.T) {
+// A follower without space is in sync where it has all records. Elsewhere it deletes what its leader deletes, and joins with the space of that.
+func TestAFullFollowerDeletesWhatItsLeaderDeletes(t *testing.T) {
 	for _, leader := range bothBrokers {
 		t.Run(leader.name, func(t *testing.T) {
 			c, _ := withOneSmallDisk(t, leader.start, props{"log.segment.bytes": "1048576", "log.retention.check.interval.ms": "500"})
@@ -96,9 +95,8 @@ func TestAFullFollowerStaysOutAndDeletes(t *testing.T) {
 			}
 			c.nodes[2].kill()
 			c.nodes[2].restart(t)
-			if time.Sleep(12 * time.Second); inSync("idle") {
-				t.Fatal("the full follower has joined the ISR")
-			}
+			eventually(t, patience, "the full follower has joined the ISR", func() bool { return inSync("idle") })
+			c.truncateBefore("bulk", 1) // which frees too little
 			c.truncateBefore("bulk", 50)
 			eventually(t, patience, "the follower has made space", func() bool { return inSync("idle") && inSync("bulk") })
 		})

@@ -17,7 +17,6 @@ type space struct {
 
 	mu      sync.Mutex // held while looking
 	looked  time.Time
-	free    int64     // bytes, at that time
 	refused time.Time // when a write last found no space; zero once that is over
 }
 
@@ -56,7 +55,6 @@ func (d *Dir) look(anyway bool) {
 	}
 	s.looked = now
 	size, free := d.Usage()
-	s.free = free
 	if !s.refused.IsZero() && now.Sub(s.refused) >= refusalLasts && (free > 0 || size <= 0) {
 		s.refused = time.Time{}
 		d.store.Logger.Info().Str("dir", d.path).Int64("free", free).Msgf("no write has lacked space on the disk for %v", refusalLasts)
@@ -84,19 +82,14 @@ func (d *Dir) look(anyway bool) {
 
 // Full reports whether clients cannot write into the directory, because its file system has no more space than is reserved, or has just
 // refused a write.
-func (d *Dir) Full() bool { return d.lacksSpace(true, false) }
-
-// LacksSpace reports whether the next append is likely to be refused. withReserve is for records that need not pass Admit.
-func (l *Log) LacksSpace(withReserve bool) bool { return l.Dir().lacksSpace(false, withReserve) }
-
-func (d *Dir) lacksSpace(lookAnyway, withReserve bool) bool {
+func (d *Dir) Full() bool {
 	if d.store == nil || d.store.o.Reserve == nil || !d.Online() {
 		return false
 	}
-	d.look(lookAnyway)
+	d.look(true)
 	d.space.mu.Lock()
 	defer d.space.mu.Unlock()
-	return d.space.full.Load() && (!withReserve || d.space.free == 0) || !d.space.refused.IsZero()
+	return d.space.full.Load() || !d.space.refused.IsZero()
 }
 
 // fullDirs looks at every directory and returns those that are full.

@@ -118,11 +118,10 @@ func TestALackOfSpaceIsLoggedOnceAndSoIsItsEnd(t *testing.T) {
 	for range 2 {
 		l.Dir().refuse(syscall.ENOSPC)
 		b.clock.now = b.clock.now.Add(refusalLasts)
-		require.True(t, l.LacksSpace(true))
+		require.True(t, l.Dir().Full())
 	}
 	require.Equal(t, 1, strings.Count(lines.String(), "\n"), lines.String())
 	free.Store(1 << 20)
 	require.True(t, l.Dir().Full())
-	require.False(t, l.LacksSpace(true), "the reserve has space")
 	require.Contains(t, lines.String(), "no write has lacked space")
 }

@@ -13,7 +13,5 @@
 // Errors of one partition delay only that partition: 10 ms at first, doubled up to replica.fetch.backoff.ms. (Apache
 // Kafka always waits for the full time, 1 s, also after an election in which the follower was faster than the leader.)
 //
-// A replica without disk space stays out of the ISR, and only asks which of its records it may delete: full.go.
-//
 // Goroutines are started in run.go: one per fetcher, and one per request.
 package follower

@@ -33,16 +33,13 @@ type fetcher struct {
 	sent    int     // number of the last request
 	flights [2]int  // number of the request in flight on each client, 0 = none
 	pause   backoff // of the whole fetcher
-
-	peeking  bool      // a peek is in flight
-	nextPeek time.Time // none is sent before
 }
 
 // part is a partition that this fetcher copies.
 type part struct {
 	p *replica.Partition
 	backoff
-	waits  bool // for its back-off, its reset, disk space or the throttle; the leader is not asked meanwhile
+	waits  bool // for its back-off, its reset or the throttle; the leader is not asked meanwhile
 	inSync bool // it had all up to the leader's high watermark: it is not throttled
 }
 
@@ -110,16 +107,12 @@ func (f *fetcher) holdBack(now time.Time) {
 		from = f.changed
 	}
 	for k, x := range from {
-		if x.inSync || !x.p.FollowerThrottled() || x.waitsAt(now) {
+		if x.inSync || !x.p.FollowerThrottled() || x.waits && (x.until.IsZero() || x.until.After(now)) {
 			continue
 		}
 		x.waits, x.until = true, until
 		f.changed[k] = x
 	}
-}
-
-func (x *part) waitsAt(now time.Time) bool {
-	return x.waits && (x.until.IsZero() || x.until.After(now))
 }
 
 // endPauses lets partitions take part again whose back-off is over, and returns when the next one ends.

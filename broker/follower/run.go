@@ -38,20 +38,13 @@ func (m *Manager) startLocked(f *fetcher) {
 }
 
 func (f *fetcher) loop(ctx context.Context) {
-	responses, peeks := make(chan response, len(f.clients)), make(chan *peek, 1)
+	responses := make(chan response, len(f.clients))
 	timer := f.m.o.Clock.NewTimer(time.Hour)
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		f.takeChanges()
 		now := f.m.o.Clock.Now()
 		f.holdBack(now)
-		f.stayOut(now)
-		if p := f.duePeek(now); p != nil {
-			f.m.wg.Go(func() {
-				p.response = f.fetch(ctx, 0, p.req)
-				peeks <- p
-			})
-		}
 		next := f.endPauses(now)
 		if i, ok := f.free(now); ok {
 			if req := f.request(); req != nil {
@@ -73,11 +66,6 @@ func (f *fetcher) loop(ctx context.Context) {
 				f.reset(ctx, x)
 			}
 			r.free()
-		case p := <-peeks:
-			for _, x := range f.peeked(p) {
-				f.reset(ctx, x)
-			}
-			p.free()
 		}
 	}
 }
@@ -87,24 +75,17 @@ func (f *fetcher) send(ctx context.Context, client int, req *kmsg.FetchRequest, 
 	number := f.sent
 	f.flights[client] = number
 	f.m.wg.Go(func() {
-		r := f.fetch(ctx, client, req)
-		r.number = number
+		r := response{number: number, free: func() {}}
+		addr, ok := f.m.o.Address(f.key.leader)
+		if !ok {
+			r.err = fmt.Errorf("broker %d has no address: %w", f.key.leader, kerr.BrokerNotAvailable)
+		} else if resp, free, err := f.clients[client].Borrow(ctx, addr, req); err != nil {
+			r.err = err
+		} else {
+			r.resp, r.free = resp.(*kmsg.FetchResponse), free
+		}
 		to <- r
 	})
-}
-
-// fetch sends a request to the leader and waits for the response.
-func (f *fetcher) fetch(ctx context.Context, client int, req *kmsg.FetchRequest) response {
-	r := response{free: func() {}}
-	addr, ok := f.m.o.Address(f.key.leader)
-	if !ok {
-		r.err = fmt.Errorf("broker %d has no address: %w", f.key.leader, kerr.BrokerNotAvailable)
-	} else if resp, free, err := f.clients[client].Borrow(ctx, addr, req); err != nil {
-		r.err = err
-	} else {
-		r.resp, r.free = resp.(*kmsg.FetchResponse), free
-	}
-	return r
 }
 
 // reset asks the leader for its log start and end in a goroutine, because it does not have the offset of a partition.

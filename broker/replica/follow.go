@@ -3,7 +3,8 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
@@ -27,14 +28,6 @@ func (p *Partition) Following() (leader int32, at Position, ok bool) {
 	return st.Leader, p.positionAt(st), true
 }
 
-// WouldStallISR reports whether this follower is outside an ISR that can take records without it, and has no space for them itself. If it
-// joined, the next record with acks=all would wait until the leader removes it again.
-func (p *Partition) WouldStallISR() bool {
-	st := p.state.Load()
-	return st.Role == RoleFollower && p.log != nil && !slices.Contains(st.ISR, p.env.self) && len(st.ISR) >= p.settings.Load().minISR &&
-		p.log.LacksSpace(protocol.IsInternalTopic(p.tp.Topic))
-}
-
 func (p *Partition) positionAt(st *State) Position {
 	offsets := p.log.Offsets()
 	at := Position{LeaderEpoch: st.LeaderEpoch, Offset: offsets.End, LastEpoch: -1, LogStart: offsets.Start}
@@ -53,17 +46,18 @@ type Fetched struct {
 }
 
 // AppendFetched appends what the leader sent for a position, or truncates the log where it diverges from the leader's.
-// A response to another position than the present one is ignored.
+// A response to another position than the present one is ignored. If the disk has no space for the records, the
+// leader's high watermark and log start still count, so that this log deletes what the leader's has deleted.
 //
 // No role change falls in between, because it holds mu for reading as an append of a leader does.
 func (p *Partition) AppendFetched(at Position, f Fetched) error {
 	p.received(len(f.Records))
 	moved, err := p.appendFetchedLocked(at, f)
-	if err != nil {
-		return p.logError(err)
-	}
 	if moved {
 		p.wake()
+	}
+	if err != nil {
+		return p.logError(err)
 	}
 	return nil
 }
@@ -79,22 +73,24 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 		// The high watermark of this response is ignored: it may lie in what is truncated (KAFKA-14704).
 		return false, p.log.TruncateTo(p.commonEnd(f.Diverging))
 	}
-	defer func() { p.behind.Store(max(f.HighWatermark-p.log.LogEndOffset(), 0)) }() // also when the disk is full
+	defer func() { p.behind.Store(max(f.HighWatermark-p.log.LogEndOffset(), 0)) }() // also after an error
+	var refused error
 	if records := upToEpoch(f.Records, at.LeaderEpoch); len(records) > 0 {
-		if err := p.appendOrRestart(records, f.LogStart); err != nil {
-			return false, err
+		refused = p.appendOrRestart(records, f.LogStart)
+		if noSpace := errors.Is(refused, kerr.KafkaStorageError) && p.log.Err() == nil; refused != nil && !noSpace {
+			return false, refused
 		}
 		if err := p.log.FlushFirst(); err != nil { // the next fetch tells the leader that the records are here
 			return false, err
 		}
-		moved = true
+		moved = refused == nil
 	}
 	p.compared.Store(at.LeaderEpoch)
 	moved = p.log.UpdateHighWatermark(f.HighWatermark) || moved
 	if f.LogStart > p.log.LogStartOffset() && f.LogStart <= p.log.HighWatermark() {
-		return true, p.log.IncrementLogStartOffset(f.LogStart)
+		return true, errors.Join(refused, p.log.IncrementLogStartOffset(f.LogStart))
 	}
-	return moved, nil
+	return moved, refused
 }
 
 // isAt reports whether a response for a position may still be applied. Log end and last epoch together identify the log's

@@ -2,10 +2,12 @@ package replica
 
 import (
 	"math"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/metadata"
@@ -41,6 +43,18 @@ func TestFollowerSyncsWhatFlushMessagesAsksForBeforeItFetchesAgain(t *testing.T)
 	require.NoError(t, p.AppendFetched(following(t, p), fetched(t, 2, 2, 0)))
 	require.EqualValues(t, 4, p.Log().RecoveryPoint())
 	require.EqualValues(t, 4, p.Log().HighWatermark())
+}
+
+func TestAFollowerWithoutSpaceTakesTheLogStartOfItsLeader(t *testing.T) {
+	disk := vfs.NewFault(vfs.NewMem())
+	p := newRig(t, disk).topic("t", 2, 1)
+	first := fetched(t, 0, 5, 0)
+	first.HighWatermark = 0
+	require.NoError(t, p.AppendFetched(following(t, p), first))
+	disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Pattern: "*.log", Nth: 1, Last: -1, Err: syscall.ENOSPC})
+	require.ErrorIs(t, p.AppendFetched(following(t, p), fetched(t, 5, 5, 3)), kerr.KafkaStorageError)
+	require.Equal(t, Position{Offset: 5, LogStart: 3}, following(t, p))
+	require.EqualValues(t, 5, p.Log().HighWatermark())
 }
 
 // The leader's records were deleted up to an offset inside a batch, and this log ends there.
