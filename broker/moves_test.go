@@ -60,3 +60,32 @@ func TestAMoveThatWaitsLetsTheBrokerStopAndGoesOnAfterwards(t *testing.T) {
 		})
 	}
 }
+
+func TestRetentionReachesTheCopyOfAMoveThatWaitsForSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, tp := &fullDisk{FS: vfs.NewMem()}, protocol.TopicPartition{Topic: "t"}
+		n, err := start(t, memnet.New(), disk, map[string]string{"log.dirs": "/a,/b", "dohle.disk.reserve.bytes": "1000000000",
+			"log.segment.bytes": "1048576", "log.retention.check.interval.ms": "1000", "num.replica.alter.log.dirs.threads": "0"})
+		require.NoError(t, err)
+		id, err := n.createTopic("t", 1)
+		require.NoError(t, err)
+		for range 4 {
+			_, err = n.produce("t", id, 0, -1, -1, -1, []string{strings.Repeat("x", 600_000)})
+			require.NoError(t, err)
+		}
+		log, _ := n.b.Store().Log(tp)
+		future, err := n.b.Store().StartMove(tp, n.b.Store().Dirs()[1])
+		require.NoError(t, err)
+		for future.LogEndOffset() < 3 {
+			_, err = future.CopyFrom(log)
+			require.NoError(t, err)
+		}
+		disk.full.Store(true)
+		require.NoError(t, n.alterBroker("log.retention.bytes", "1000000"))
+		time.Sleep(time.Minute)
+		_, err = future.CopyFrom(log)
+		require.ErrorContains(t, err, "/b is full")
+		require.EqualValues(t, 2, future.LogStartOffset())
+		require.Less(t, future.Size(), int64(700_000))
+	})
+}

@@ -50,6 +50,9 @@ func (v *visit) overview() (any, error) {
 			s.quorum = v.quorum()
 		} else {
 			s.disks = v.disksOf(v.logDirs([]kmsg.DescribeLogDirsRequestTopic{}))
+			if slices.ContainsFunc(s.disks, func(d disk) bool { return d.Full }) { // only then it matters which replicas move there
+				s.disks = v.disksOf(v.logDirs(nil))
+			}
 		}
 	})
 	s.silent, v.silent = v.silent, nil

@@ -127,24 +127,29 @@ func (f *Log) CopyFrom(l *Log) (int, error) {
 		end = v.end()
 		return err
 	})
-	if err == nil && len(b) > 0 {
-		err = f.Admit(len(b))
-	}
 	if err != nil {
 		return 0, err
 	}
-	n, err := f.appendCopy(b, end)
-	if err != nil {
-		return n, err
+	n := 0
+	if len(b) > 0 {
+		err = f.Admit(len(b))
 	}
+	if err == nil {
+		n, err = f.appendCopy(b, end)
+	}
+	return n, errors.Join(err, f.deleteAs(l)) // also without space: it may make some
+}
+
+// deleteAs gives the future log f the high watermark and the log start of l, and deletes its segments before that.
+func (f *Log) deleteAs(l *Log) error {
 	f.UpdateHighWatermark(l.HighWatermark())
-	if start := l.LogStartOffset(); start > f.LogStartOffset() && start <= f.HighWatermark() {
-		if err := f.IncrementLogStartOffset(start); err != nil {
-			return n, err
-		}
-		_, err = f.DeleteSegmentsBefore(start)
+	start := l.LogStartOffset()
+	if start <= f.LogStartOffset() || start > f.HighWatermark() {
+		return nil
 	}
-	return n, err
+	unsaved := f.IncrementLogStartOffset(start) // without any space it counts in memory only
+	_, err := f.DeleteSegmentsBefore(start)
+	return errors.Join(unsaved, err)
 }
 
 // align truncates f to what it has in common with the log v, and starts it anew where v has no records that continue it.
