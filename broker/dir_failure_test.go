@@ -127,6 +127,24 @@ func TestALogDirectoryThatVanishesGoesOfflineAndIsNotCreatedAgain(t *testing.T) 
 	}
 }
 
+func TestANodeEndsWhenTheDirectoryOfItsMetadataVanishes(t *testing.T) {
+	for _, set := range []map[string]string{
+		{"log.dirs": "/a", "metadata.log.dir": "/meta"},
+		{"log.dirs": "/meta,/a"},
+		{"log.dirs": "/meta", "process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:0"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewMem()
+			n, err := start(t, memnet.New(), disk, set)
+			require.NoError(t, err)
+			time.Sleep(time.Minute)
+			require.NoError(t, disk.Rename("/meta", "/gone"))
+			time.Sleep(6 * time.Second)
+			require.ErrorContains(t, n.b.Err(), "/meta", set)
+		})
+	}
+}
+
 // replicasBy lists the partitions of t in a log directory.
 func replicasBy(t *testing.T, n *node, dir string) (list []int32) {
 	resp, err := n.ask(kmsg.NewPtrDescribeLogDirsRequest())

@@ -13,6 +13,7 @@ import (
 	"github.com/dohle-io/dohle/config"
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/metadata"
+	"github.com/dohle-io/dohle/storage"
 )
 
 // side says when a goroutine is stopped: those that serve clients end before those that serve the cluster.
@@ -73,6 +74,7 @@ func (b *Broker) bringUp(ctx context.Context) error {
 	})
 	b.start(controlSide, "storage", b.store.Run)
 	b.start(controlSide, "quorum", b.quorum.Run)
+	b.start(controlSide, "metadata log", b.watchMetadataDir)
 	if b.authorizer != nil {
 		b.start(controlSide, "authorizer", b.authorizer.Run)
 	}
@@ -314,6 +316,20 @@ func (b *Broker) checkISRs(ctx context.Context) error {
 		b.replicas.ShrinkISRs()
 	}
 }
+
+// watchMetadataDir returns an error, which ends the node, when the directory of the metadata log has been removed or unmounted.
+func (b *Broker) watchMetadataDir(ctx context.Context) error {
+	for {
+		if err := clock.Sleep(ctx, b.o.Clocks.Real, metadataDirCheck); err != nil {
+			return err
+		}
+		if err := storage.Vanished(b.o.FS, b.cfg.MetadataDir()); err != nil {
+			return err
+		}
+	}
+}
+
+const metadataDirCheck = 5 * time.Second
 
 // watchDirs takes the partitions of a log directory that went offline out of service, and reports the directory to the
 // controller at once. When no directory is left, the node fails.

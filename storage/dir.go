@@ -105,12 +105,20 @@ func (d *Dir) fail(err error) {
 	}
 }
 
-// checkPresent takes the directory offline if it has been removed or unmounted. Writes to open files would not show that, and a new
-// partition would be created on the disk underneath.
+// Vanished returns an error if a formatted directory has been removed or unmounted. Writes to open files would not show that, and new
+// files would be created on the disk underneath.
+func Vanished(fsys vfs.FS, dir string) error {
+	if _, err := fsys.Stat(dir + "/" + metaPropertiesName); isNotExist(err) {
+		return fmt.Errorf("log directory %s has vanished: %w", dir, storageErr(err))
+	}
+	return nil
+}
+
+// checkPresent takes the directory offline if it has vanished.
 func (d *Dir) checkPresent() error {
 	if d.store != nil && d.Online() {
-		if _, err := d.store.o.FS.Stat(d.path + "/" + metaPropertiesName); isNotExist(err) {
-			d.fail(fmt.Errorf("log directory %s has vanished: %w", d.path, storageErr(err)))
+		if err := Vanished(d.store.o.FS, d.path); err != nil {
+			d.fail(err)
 			return d.Err()
 		}
 	}
