@@ -37,7 +37,7 @@ func (b *Broker) moveReplicas(ctx context.Context) error {
 // allows to all moves together. After an error it returns, a moment later.
 func (b *Broker) moveReplica(ctx context.Context, move *replica.Move) {
 	for ctx.Err() == nil {
-		if pause := b.replicas.MovePause(); pause > 0 {
+		if pause := b.replicas.MovePause(); pause > 0 && !move.CaughtUp() {
 			_ = clock.Sleep(ctx, b.o.Clocks.Real, min(pause, time.Second)) // the limit may change
 			continue
 		}

@@ -117,10 +117,12 @@ func (s *moves) isReady(tp protocol.TopicPartition, future *storage.Log) bool {
 	return s.ready[tp] == future
 }
 
+// setReady has the controller told the directory of a future log, or with nil that of the partition's log again.
 func (s *moves) setReady(tp protocol.TopicPartition, future *storage.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ready[tp] = future
+	notify(s.assigned)
 }
 
 // notify fills the one slot of c.
@@ -167,6 +169,10 @@ func (m *Manager) NextMove() *Move {
 // Partition is the replica that moves.
 func (mv *Move) Partition() *Partition { return mv.p }
 
+// CaughtUp reports whether the controller is told that the replica is in the new directory. The copy must not fall behind then, so no
+// throttle applies: if the old directory fails, the next start takes the copy for the replica.
+func (mv *Move) CaughtUp() bool { return mv.m.moves.isReady(mv.p.tp, mv.future) }
+
 // Release lets another NextMove return the move, if it is not over.
 func (mv *Move) Release() {
 	s := &mv.m.moves
@@ -182,12 +188,17 @@ func (mv *Move) Release() {
 // Advance copies the next records and returns their size in bytes. When there are none, the copy takes over, but only
 // after the controller has said, in the image, that the replica is in the new directory (KIP-858): otherwise it would not
 // know that the replica is gone when that directory fails. If it is neither over nor anything was copied, the move waits
-// for the controller.
+// for the controller. After an error the controller is told the old directory again.
 func (mv *Move) Advance(img *metadata.Image) (copied int, over bool, err error) {
 	tp, log, store := mv.p.tp, mv.p.log, mv.m.o.Store
 	if future, ok := store.Future(tp); !ok || future != mv.future {
 		return 0, true, nil // given up, or the topic was deleted
 	}
+	defer func() {
+		if err != nil && mv.CaughtUp() {
+			mv.m.moves.setReady(tp, nil)
+		}
+	}()
 	if copied, err = mv.future.CopyFrom(log); err != nil || copied > 0 {
 		mv.m.env.throttles.moves.Add(copied)
 		return copied, false, err
@@ -197,13 +208,12 @@ func (mv *Move) Advance(img *metadata.Image) (copied int, over bool, err error) 
 		return 0, false, nil // deleted, which the store learns in a moment
 	}
 	assigned, _ := reg.Directory(mv.m.o.NodeID)
-	ready := mv.m.moves.isReady(tp, mv.future)
+	ready := mv.CaughtUp()
 	switch {
 	case !img.Level().DirectoryAssignmentSupported(), ready && assigned == mv.future.Dir().ID():
 		over, err = store.FinishMove(log, mv.future)
 	case !ready && assigned == log.Dir().ID():
 		mv.m.moves.setReady(tp, mv.future)
-		notify(mv.m.moves.assigned)
 	}
 	return 0, over, err
 }

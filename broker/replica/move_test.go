@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -91,6 +92,33 @@ func TestAReplicaMovesOnlyWhenTheControllerKnows(t *testing.T) {
 	require.Same(t, to, p.Log().Dir())
 	_, moving := r.store.Future(p.tp)
 	require.False(t, moving)
+}
+
+func TestACopyThatFallsBehindAgainDoesNotCountAsTheReplica(t *testing.T) {
+	disk := vfs.NewFault(vfs.NewMem())
+	r, p := newMovingRig(t, disk, 1)
+	from, to := r.store.Dirs()[0], r.store.Dirs()[1]
+	require.NoError(t, r.m.MoveTo(p.tp, to.Path()))
+	mv := r.m.NextMove()
+	require.False(t, copyAll(t, mv, r.img))
+	<-r.m.AssignmentsChanged()
+	r.assign(p)
+	_, err := r.append(p, AcksAll)
+	require.NoError(t, err)
+
+	disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Nth: 1, Last: -1, Err: syscall.ENOSPC})
+	_, _, err = mv.Advance(r.img)
+	require.ErrorIs(t, err, syscall.ENOSPC)
+	require.Len(t, r.m.AssignmentsChanged(), 1)
+	require.Same(t, from, r.m.AssignedDir(p))
+
+	disk.Heal()
+	for _, over := range []bool{false, true} {
+		r.assign(p)
+		require.Equal(t, over, copyAll(t, mv, r.img))
+	}
+	require.Same(t, to, p.Log().Dir())
+	require.EqualValues(t, 1, p.Log().LogEndOffset())
 }
 
 func TestMovesThatAreRefused(t *testing.T) {
