@@ -87,14 +87,26 @@ func checkStored(name, value string, perBroker bool) error {
 // again as long as any is added.
 func (l Layers) addWhatFits(values []storedValue) (ignored []Warning) {
 	var rest []storedValue
-	for _, v := range values {
-		v.layer[v.name] = v.value
-		if err := l.check(); err != nil {
-			delete(v.layer, v.name)
-			rest, ignored = append(rest, v), append(ignored, Warning{v.name, err.Error()})
+	var add func(some []storedValue) // all at once, or else each half: there may be thousands, and a check reads them all
+	add = func(some []storedValue) {
+		for _, v := range some {
+			v.layer[v.name] = v.value
 		}
+		err := l.check()
+		if err == nil {
+			return
+		}
+		for _, v := range some {
+			delete(v.layer, v.name)
+		}
+		if len(some) == 1 {
+			rest, ignored = append(rest, some[0]), append(ignored, Warning{some[0].name, err.Error()})
+			return
+		}
+		add(some[:len(some)/2])
+		add(some[len(some)/2:])
 	}
-	if len(rest) < len(values) {
+	if add(values); len(rest) > 0 && len(rest) < len(values) {
 		return l.addWhatFits(rest)
 	}
 	return ignored

@@ -64,6 +64,17 @@ func TestAnIgnoredValueLeavesTheOthersInEffect(t *testing.T) {
 	}
 }
 
+func TestOneBadValueAmongThousandsIsFoundWithFewChecks(t *testing.T) {
+	f, stored := static(t, nil), map[string]string{}
+	for i := range 2000 {
+		stored["x"+strconv.Itoa(i)] = "1"
+	}
+	good := testing.AllocsPerRun(1, func() { f.usable(stored, nil) })
+	stored["log.retention.ms"] = "0"
+	require.Less(t, testing.AllocsPerRun(1, func() { f.usable(stored, nil) }), 5*good)
+	require.Len(t, f.usable(stored, nil).Default, 2000)
+}
+
 func TestABadValueForAllBrokersThatOneHasOverriddenIsIgnoredByTheOthers(t *testing.T) {
 	f, forAll := static(t, nil), map[string]string{"log.retention.ms": "0"}
 	require.NoError(t, ValidateBrokerChange(f.With(nil, map[string]string{"log.retention.ms": "5"}), false, forAll))
