@@ -162,7 +162,8 @@ func (s *situation) fullDisks() (list []problem) {
 				Do: "Repair or replace the disk, then start the broker again."})
 		case d.Full:
 			list = append(list, problem{What: fmt.Sprintf("The disk of log directory %s of broker %d is full: producers are refused there, and offsets and groups too once no byte or inode is left.", d.Path, d.Broker),
-				Do: "Delete topics, lower retention.ms or retention.bytes of large ones, or enlarge the disk. Producers go on by themselves then."})
+				Do: "Delete topics, lower retention.ms or retention.bytes of large ones, or enlarge the disk. Producers go on by themselves then. " +
+					"Directories there whose names end in -stray are of topics that were deleted or moved while the broker was down: remove them by hand."})
 			if d.Arriving != "" {
 				list[len(list)-1].Do += " A replica of " + d.Arriving + " is moving there and waits too: kafka-reassign-partitions.sh --cancel frees its space."
 			}

@@ -326,7 +326,7 @@ func (s *Store) exchange(l, f *Log) (*Dir, error) {
 	s.randMu.Lock()
 	name := old.dir.path + "/" + renamedDirName(l.tp, s.rand, deleteDirSuffix)
 	s.randMu.Unlock()
-	if err := vfs.MoveDir(l.patientFS(), old.Dir(), name); err != nil {
+	if err := WaitForSpace(s.clocks.Real, l.stopping, func() error { return retireDir(s.o.FS, old.Dir(), name) }); err != nil {
 		old.dir.fail(fmt.Errorf("move %s out of %s: %w", l.tp, old.dir.path, storageErr(err)))
 		return old.dir, nil // the log has everything it needs in its new directory
 	}

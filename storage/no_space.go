@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"path"
 	"time"
 
 	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/storage/segment"
 )
 
 // A disk without any space has not failed, and its log directory stays online. Each write does one of three things then:
@@ -82,6 +84,38 @@ func (l *Log) patientFS() vfs.FS { return patientFS{l.fs(), l} }
 
 func (p patientFS) Rename(oldName, newName string) error {
 	return p.log.waitForSpace(func() error { return p.FS.Rename(oldName, newName) })
+}
+
+// retireDir renames the directory of a log that is no longer used. A longer name may need space; if there is none, it first removes the
+// indexes, which can be rebuilt.
+func retireDir(fsys vfs.FS, dir, name string) error {
+	if err := vfs.MoveDir(fsys, dir, name); !vfs.NoSpace(err) {
+		return err
+	}
+	files, _ := fsys.ReadDir(dir) // the second attempt shows whether it has helped
+	for _, f := range files {
+		if kind := path.Ext(f.Name()); kind == segment.IndexSuffix || kind == segment.TimeIndexSuffix {
+			_ = fsys.Remove(path.Join(dir, f.Name()))
+		}
+	}
+	return vfs.MoveDir(fsys, dir, name)
+}
+
+// removeInPlace removes the directory of a deleted log at once, because there is no space for another name. The oldest segment goes first
+// and partition.metadata last, so that a crash leaves a shorter log whose topic is known.
+func (l *Log) removeInPlace() error {
+	l.Dir().forget(l.tp)
+	err := removeFilesIn(l.fs(), l.Path())
+	if err == nil {
+		err = unlessNoSpace(l.Dir().forgetDeleted())
+	}
+	if err == nil {
+		err = l.fs().RemoveAll(l.Path())
+	}
+	if err != nil {
+		return l.fail("delete", err)
+	}
+	return nil
 }
 
 // unlessNoSpace returns nil if a write that the flusher repeats has found no space, and any other error as it is.

@@ -162,3 +162,51 @@ func TestLogsWithoutSpaceDoNotKeepTheCleanerFromOthers(t *testing.T) {
 		require.Equal(t, []string{"1 a=2"}, listRecords(t, logs[2-i]))
 	}
 }
+
+// On ext4 a longer name may need another block of its directory.
+func TestALogLeavesADiskWithoutSpaceForAnotherName(t *testing.T) {
+	prepare := func(hasSpace func(vfs.FS) bool) (*testStore, *vfs.Mem, *vfs.Fault) {
+		mem := vfs.NewMem()
+		disk := vfs.NewFault(mem)
+		b := newTestStore(t, disk).open()
+		for range 2 {
+			mustAppend(t, b.log(), batchOf(1, 9, 1))
+			seal(t, b.log())
+		}
+		require.NoError(t, b.store.Close())
+		b.open()
+		disk.Fail(vfs.Rule{Kinds: vfs.KindRename, Pattern: "t-0", Nth: 1, Last: -1, Err: syscall.ENOSPC, If: func(string) bool { return !hasSpace(mem) }})
+		return b, mem, disk
+	}
+	never := func(vfs.FS) bool { return false }
+	lacks := func(name string) func(vfs.FS) bool {
+		return func(disk vfs.FS) bool { _, err := disk.Stat(name); return isNotExist(err) }
+	}
+
+	b, mem, _ := prepare(never)
+	require.NoError(t, b.store.Delete(tp0))
+	require.True(t, lacks("/data/t-0")(mem))
+	require.Zero(t, mustAppend(t, b.log(), batchOf(1, 9, 1)).FirstOffset, "a new topic of that name")
+
+	b, mem, _ = prepare(lacks("/data/t-0/00000000000000000000.timeindex"))
+	require.NoError(t, b.store.SetAside(tp0))
+	require.True(t, lacks("/data/t-0")(mem))
+
+	b, _, _ = prepare(never)
+	require.ErrorIs(t, b.store.SetAside(tp0), syscall.ENOSPC)
+	_, err := b.store.Create(tp0, protocol.UUID{9}, b.cfg, nil)
+	require.Error(t, err)
+	require.NoError(t, b.store.Close())
+	require.Len(t, listRecords(t, b.open().log()), 2, "a stray keeps its records")
+
+	for nth, failed := 1, true; failed; nth++ { // the process ends at each step of a deletion
+		b, _, disk := prepare(never)
+		disk.Fail(vfs.Rule{Kinds: vfs.KindRemove, Nth: nth, Last: -1, Err: vfs.ErrCrashed})
+		failed = b.store.Delete(tp0) != nil
+		b.store.unlock()
+		disk.Heal()
+		require.True(t, b.open().store.Dirs()[0].Online(), nth)
+		require.NoError(t, b.store.Delete(tp0), nth)
+		require.Zero(t, mustAppend(t, b.log(), batchOf(1, 9, 1)).FirstOffset, nth)
+	}
+}

@@ -291,7 +291,8 @@ func (s *Store) AcceptLoss(tp protocol.TopicPartition) error {
 func (s *Store) Delete(tp protocol.TopicPartition) error { return s.remove(tp, deleteDirSuffix) }
 
 // SetAside takes a log out of service that the cluster does not know: its directory gets a name that ends in -stray,
-// and stays until an operator removes it, because it may be the only copy of the records.
+// and stays until an operator removes it, because it may be the only copy of the records. Without space for that
+// name it returns an error, and can be called again.
 func (s *Store) SetAside(tp protocol.TopicPartition) error { return s.remove(tp, strayDirSuffix) }
 
 func (s *Store) remove(tp protocol.TopicPartition, suffix string) error {
@@ -338,7 +339,16 @@ func (s *Store) removeFrom(list map[protocol.TopicPartition]*Log, tp protocol.To
 	l.closeFiles(errClosed)
 	// On Windows the files move one by one if somebody reads them. partition.metadata is the last, so that a start after a crash
 	// knows whose files are left.
-	if err := vfs.MoveDir(l.patientFS(), l.home().Dir(), name); err != nil {
+	switch err := retireDir(s.o.FS, l.home().Dir(), name); {
+	case vfs.NoSpace(err) && suffix == deleteDirSuffix:
+		return l.removeInPlace()
+	case vfs.NoSpace(err): // it stays listed, closed, so that no other log takes its directory
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		list[tp] = l
+		l.Dir().hosted++
+		return l.refuse("set aside", err)
+	case err != nil:
 		return l.fail("delete", err)
 	}
 	l.home().SetDir(name)
