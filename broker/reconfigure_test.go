@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -206,6 +207,16 @@ func TestAnInvalidRetentionThatAControllerHasStoredDeletesNothing(t *testing.T) 
 			require.NotContains(t, n.b.Image().Configs.Broker("1"), "log.retention.ms")
 		})
 	}
+}
+
+func TestTheCleanerTakesALimitedNumberOfThreads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		before := runtime.NumGoroutine()
+		_, err := start(t, memnet.New(), vfs.NewMem(), map[string]string{"log.cleaner.threads": "1000", "log.cleaner.dedupe.buffer.size": "2147483648"})
+		require.NoError(t, err)
+		synctest.Wait()
+		require.Less(t, runtime.NumGoroutine(), before+500)
+	})
 }
 
 // alterBroker changes keys of this broker, given as key, value, key, value; an empty value removes the key.

@@ -30,6 +30,8 @@ type cleanJob struct {
 	// postponed puts logs that may lack space behind the others, so that they can't keep the cleaner from those: 1 on a full disk,
 	// and for an hour after a pass has found no space, the time of that.
 	postponed int64
+	// hopeless says that the disk has hardly more space than such a pass had. Another one would only take its last byte again.
+	hopeless bool
 }
 
 // before reports whether j is more urgent than other.
@@ -179,7 +181,7 @@ func (s *Store) dirtiest() (best *cleanJob) {
 		switch {
 		case err != nil && l.Err() == nil && l.view.Load().sameSegments(job.view):
 			s.markUncleanable(l, err)
-		case err != nil || !job.rng.Due():
+		case err != nil || !job.rng.Due() || job.hopeless:
 		case best == nil, job.before(best):
 			best = job
 		}
@@ -191,7 +193,9 @@ func (s *Store) dirtiest() (best *cleanJob) {
 func (s *Store) assess(l *Log) (*cleanJob, error) {
 	j := &cleanJob{log: l, view: l.view.Load(), nowMs: s.nowMs()}
 	if at := l.cleanRefusedMs.Load(); at != 0 && j.nowMs-at < time.Hour.Milliseconds() {
-		j.postponed = at
+		size, free := l.Dir().Usage()
+		had := l.cleanRefusedFree.Load()
+		j.postponed, j.hopeless = at, size > 0 && free < l.Size() && free <= had+had/4
 	} else if l.Dir().space.full.Load() {
 		j.postponed = 1
 	}
@@ -251,6 +255,7 @@ func (v *view) facts(checkpoint int64, c *LogConfig) (*cleaner.LogFacts, error) 
 func (s *Store) clean(ctx context.Context, w *cleaner.Worker, j *cleanJob) bool {
 	l, began := j.log, s.clocks.Real.Now()
 	defer s.endCleaning(l)
+	_, free := l.Dir().Usage()
 	end, err := l.compact(ctx, w, j)
 	if err == nil {
 		err = l.cleanedUpTo(end, j.view.cuts)
@@ -264,8 +269,9 @@ func (s *Store) clean(ctx context.Context, w *cleaner.Worker, j *cleanJob) bool 
 		s.o.CleanerLog.Info().Str("partition", l.home().Partition).Msg("cleaning was aborted")
 	case l.Err() != nil: // closed, or the directory is offline, which is in the log
 	case vfs.NoSpace(err):
+		l.cleanRefusedFree.Store(free)
 		l.cleanRefusedMs.Store(s.nowMs())
-		s.o.CleanerLog.Warn().Str("partition", l.home().Partition).Msg("the disk has no space to compact the log; it is tried again later")
+		s.o.CleanerLog.Warn().Str("partition", l.home().Partition).Msg("the disk has no space to compact the log; it is tried again when there is more, or in an hour")
 	case errors.As(err, new(cleaner.DiskError)):
 		_ = l.fail("clean", err)
 	default:

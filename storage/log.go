@@ -54,7 +54,8 @@ type Log struct {
 	cfg        atomic.Pointer[LogConfig]
 	configured atomic.Bool // cfg is the topic's own; until then retention and compaction leave the log alone
 
-	cleanRefusedMs atomic.Int64 // when the last pass of the cleaner found no space; 0 if it found some
+	cleanRefusedMs   atomic.Int64 // when the last pass of the cleaner found no space; 0 if it found some
+	cleanRefusedFree atomic.Int64 // bytes that the disk had free before that pass
 
 	view atomic.Pointer[view]
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -160,6 +161,24 @@ func TestLogsWithoutSpaceDoNotKeepTheCleanerFromOthers(t *testing.T) {
 			b.clean()
 		}
 		require.Equal(t, []string{"1 a=2"}, listRecords(t, logs[2-i]))
+	}
+}
+
+func TestTheCleanerDoesNotFillADiskAgainThatHasNoMoreSpace(t *testing.T) {
+	disk, free, attempts := vfs.NewFault(vfs.NewMem()), &atomic.Int64{}, 0
+	b := newCompactedStore(t, smallDisk{disk, 1000, free}).open()
+	mustAppend(t, b.log(), kv(1000, "a=1", "a=2"))
+	seal(t, b.log())
+	disk.Fail(vfs.Rule{Kinds: vfs.KindWrite, Pattern: "*.log.cleaned", Nth: 1, Last: -1, Err: syscall.ENOSPC, Wait: func() { attempts++ }})
+	for _, step := range []struct {
+		after    time.Duration
+		free     int64
+		attempts int
+	}{{0, 20, 1}, {time.Minute, 20, 1}, {time.Minute, 24, 1}, {time.Minute, 30, 2}, {time.Minute, 30, 2}, {time.Hour, 30, 3}} {
+		b.clock.now = b.clock.now.Add(step.after)
+		free.Store(step.free)
+		b.clean()
+		require.Equal(t, step.attempts, attempts, step)
 	}
 }
 

@@ -82,6 +82,9 @@ func (s *Store) runMaintenance(ctx context.Context) {
 	}
 }
 
+// maxCleanerThreads limits log.cleaner.threads. Each takes a thread of the operating system, and the process ends when it can't get one.
+const maxCleanerThreads = 64
+
 // runCleaner runs as many threads as the configuration says, and starts others when it has changed, as Apache Kafka does:
 // a pass that is under way is given up and begins anew.
 func (s *Store) runCleaner(ctx context.Context) {
@@ -89,7 +92,7 @@ func (s *Store) runCleaner(ctx context.Context) {
 		c := s.o.Cleaner()
 		running, stop := context.WithCancel(ctx)
 		var wg sync.WaitGroup
-		for i := 0; c.Enabled && i < c.Threads; i++ {
+		for i := 0; c.Enabled && i < min(c.Threads, maxCleanerThreads); i++ {
 			wg.Go(func() { s.runCleanerThread(running, c) })
 		}
 		for ctx.Err() == nil && c == s.o.Cleaner() {
