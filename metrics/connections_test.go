@@ -21,12 +21,18 @@ func TestClientsThatStallKeepNoProbeOutAndAreClosed(t *testing.T) {
 		"before the request": "",
 		"in the header":      "GET /healthy" + rest,
 		"in the body":        "GET /healthy" + rest + "Content-Length: 10\r\n\r\n",
+		"in a slow page":     "GET /slow" + rest + "\r\n",
 		"in the response":    "GET /large" + rest + "\r\n",
 		"after the response": "GET /healthy" + rest + "\r\n",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			network := memnet.New()
-			e, err := Listen(network, "localhost:9404", false, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(large) }))
+			e, err := Listen(network, "localhost:9404", false, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/slow" {
+					time.Sleep(10 * time.Second)
+				}
+				w.Write(large)
+			}))
 			require.NoError(t, err)
 			defer e.Close()
 			send := func(text string) net.Conn {

@@ -46,8 +46,6 @@ func Listen(on memnet.Net, address string, profiling bool, others http.Handler) 
 	e := &Endpoint{addr: l.Addr()}
 	pages := http.NewServeMux()
 	pages.HandleFunc("GET /metrics", e.metrics)
-	pages.HandleFunc("GET /healthy", func(w http.ResponseWriter, _ *http.Request) { answer(w, e.failure()) })
-	pages.HandleFunc("GET /ready", e.ready)
 	if others != nil {
 		pages.Handle("/", others)
 	}
@@ -58,7 +56,11 @@ func Listen(on memnet.Net, address string, profiling bool, others http.Handler) 
 		// No command line: an --override in it may be a password.
 		pages.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	}
-	e.server = &http.Server{Handler: inTurn(localNames(address, e.addr, pages)), ConnState: new(places).changed,
+	all := http.NewServeMux() // probes wait for nothing, so they need no turn
+	all.HandleFunc("GET /healthy", func(w http.ResponseWriter, _ *http.Request) { answer(w, e.failure()) })
+	all.HandleFunc("GET /ready", e.ready)
+	all.Handle("/", inTurn(pages))
+	e.server = &http.Server{Handler: localNames(address, e.addr, all), ConnState: new(places).changed,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader}
 	e.start(l)
 	return e, nil
