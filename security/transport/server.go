@@ -37,6 +37,9 @@ func (s *source) load(view config.View) ([]config.Warning, error) {
 	if err != nil {
 		return nil, err
 	}
+	if m.expired != nil { // no error: the metadata, which is read later, may name a newer one
+		m.warn("ssl.keystore.location", "Nobody can connect unless another key store was set at run time: %v", m.expired)
+	}
 	if m.keyFile != "" {
 		if info, err := s.fs.Stat(m.keyFile); err == nil && info.Mode().Perm()&0o004 != 0 {
 			m.warn("ssl.keystore.location", "Every user of this machine can read the private key in %s, the file of ssl.keystore.location: chmod o-r %[1]s", m.keyFile)
@@ -57,6 +60,9 @@ func (s *source) check(view config.View) (*material, error) {
 	m, err := read.build(s.clock.Now())
 	if err != nil {
 		return nil, err
+	}
+	if m.expired != nil {
+		return nil, m.expired
 	}
 	err = used.replaceableBy(m, config.SSLAllowDNChanges.Get(view), config.SSLAllowSANChanges.Get(view))
 	expired := used.pair != nil && s.clock.Now().After(used.pair.Leaf.NotAfter) // nobody trusts the old one any more

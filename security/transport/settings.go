@@ -100,6 +100,7 @@ func (s settings) check() error {
 type material struct {
 	settings
 	pair     *tls.Certificate // nil: no key store is set
+	expired  error            // says that pair had expired when it was read
 	roots    *x509.CertPool   // nil: no trust store is set, so that the system's authorities are trusted
 	versions [2]uint16        // lowest and highest
 	suites   []uint16         // for TLS 1.2; nil: Go's choice
@@ -154,7 +155,7 @@ func (m *material) loadPair(now time.Time) (err error) {
 		return fmt.Errorf("%s can't be used: %w", at, err)
 	}
 	if leaf := m.pair.Leaf; now.After(leaf.NotAfter) {
-		return fmt.Errorf("the certificate in %s expired on %s", at, leaf.NotAfter.Format(time.DateOnly))
+		m.expired = fmt.Errorf("the certificate in %s expired on %s", at, leaf.NotAfter.Format(time.DateOnly))
 	} else if now.Before(leaf.NotBefore) {
 		return fmt.Errorf("the certificate in %s is valid only from %s on", at, leaf.NotBefore.Format(time.RFC3339))
 	}

@@ -31,7 +31,7 @@ func TestFailedHandshakesAreExplained(t *testing.T) {
 		return keys{"ssl.truststore.type": "PEM", "ssl.truststore.certificates": a.Certificate()}
 	}
 	required := broker.with(keys{"ssl.client.auth": "required"})
-	expired := func() *tls.Config { // a node does not start with it: it expires while the node runs
+	expired := func() *tls.Config { // it expires while the node runs
 		config := client(t, trusting(ours)).Config("localhost")
 		key, certificate, err := old.Issue("late")
 		require.NoError(t, err)
@@ -287,11 +287,17 @@ func TestANodeThatDoesNotTrustItsOwnCertificateIsNoticed(t *testing.T) {
 	assert.Equal(t, "ssl.truststore.location", warnings[0].Key)
 }
 
-func TestExpiredCertificatesAreRefusedAtStart(t *testing.T) {
+func TestAnExpiredCertificateIsAWarningAtStartAndRefusedLater(t *testing.T) {
 	old, err := NewAuthority(time.Now().AddDate(-11, 0, 0))
 	require.NoError(t, err)
-	_, _, err = NewServer(issued(t, old, "broker"), vfs.OS, clock.Machine)
-	assert.ErrorContains(t, err, "the certificate in ssl.keystore.key and ssl.keystore.certificate.chain expired on ")
+	s, warnings, err := NewServer(issued(t, old, "broker"), vfs.OS, clock.Machine)
+	require.NoError(t, err)
+	require.Len(t, warnings, 1)
+	assert.Contains(t, warnings[0].Message, "the certificate in ssl.keystore.key and ssl.keystore.certificate.chain expired on ")
+	changed, err := s.Reload(issued(t, authority(t), "broker"))
+	require.NoError(t, err)
+	assert.True(t, changed)
+	assert.ErrorContains(t, s.Check(issued(t, old, "broker")), "expired on ")
 	early, err := NewAuthority(time.Now().AddDate(1, 0, 0))
 	require.NoError(t, err)
 	_, _, err = NewServer(issued(t, early, "broker"), vfs.OS, clock.Machine)
