@@ -67,6 +67,12 @@ func (f *File) usable(forAll, forBroker map[string]string) Layers {
 		clear(l.Default)
 		clear(l.Broker)
 		l.Ignored = append(l.Ignored, l.addWhatFits(valid)...)
+		for _, v := range valid {
+			// Kafka keeps the value from before, which is not known here. That of a lower layer could be shorter and delete records.
+			if _, fits := v.layer[v.name]; !fits && v.name == "log.retention.ms" {
+				v.layer[v.name] = "-1"
+			}
+		}
 	}
 	return l
 }

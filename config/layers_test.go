@@ -37,6 +37,9 @@ func TestStoredValuesThatABrokerWouldRefuseChangeNothing(t *testing.T) {
 					require.Empty(t, l.Ignored, stored)
 				case row.Type == Class, row.Name == MetricReporters.Name(): // Java classes
 				case checkValue(&row, value) == nil && clampDynamic(f, row.Name, value) != value:
+				case row.Name == "log.retention.ms" && value == "0":
+					require.Len(t, l.Ignored, 1)
+					require.Equal(t, "-1", lookup(l.View(), row.Name)[0], "no record is deleted")
 				default:
 					require.Len(t, l.Ignored, 1, "%v: %v", stored, err)
 					require.Equal(t, lookup(f, row.Name), lookup(l.View(), row.Name))
@@ -53,7 +56,7 @@ func TestAnIgnoredValueLeavesTheOthersInEffect(t *testing.T) {
 		"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "10.0.0.1:5", // the first needs the second
 	}
 	for _, bad := range [][2]string{
-		{"log.retention.ms", "30d"}, {"log.retention.ms", "0"}, {"log.cleaner.threads", "1000"}, {"listeners", "CONTROLLER://:9093"},
+		{"log.retention.ms", "30d"}, {"log.cleaner.threads", "1000"}, {"listeners", "CONTROLLER://:9093"},
 		{"listener.name.plaintext.max.connections", "0"}, {"listener.name.plaintext.plain.connections.max.reauth.ms", "1h"},
 	} {
 		l := static(t, nil).With(good, map[string]string{bad[0]: bad[1]})
@@ -72,13 +75,13 @@ func TestOneBadValueAmongThousandsIsFoundWithFewChecks(t *testing.T) {
 	good := testing.AllocsPerRun(1, func() { f.usable(stored, nil) })
 	stored["log.retention.ms"] = "0"
 	require.Less(t, testing.AllocsPerRun(1, func() { f.usable(stored, nil) }), 5*good)
-	require.Len(t, f.usable(stored, nil).Default, 2000)
+	require.Len(t, f.usable(stored, nil).Ignored, 1)
 }
 
 func TestABadValueForAllBrokersThatOneHasOverriddenIsIgnoredByTheOthers(t *testing.T) {
 	f, forAll := static(t, nil), map[string]string{"log.retention.ms": "0"}
 	require.NoError(t, ValidateBrokerChange(f.With(nil, map[string]string{"log.retention.ms": "5"}), false, forAll))
-	require.Empty(t, f.With(forAll, nil).Default)
+	require.Len(t, f.With(forAll, nil).Ignored, 1)
 }
 
 func TestAListenerDoesNotLoseItsJavaClassUnnoticed(t *testing.T) {
