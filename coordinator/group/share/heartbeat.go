@@ -83,9 +83,10 @@ func (g *Group) heartbeat(d *membership.Decision, by membership.Caller, req *kms
 	m := old.Updated(by, nil, req.RackID, -1, req.SubscribedTopicNames)
 	changed := g.WriteMember(d, old, m) && !slices.Equal(old.Topics, m.Topics)
 
-	epoch, since := g.Epoch, time.Time{}
+	epoch := g.Epoch
+	var missing []sharestate.Partition
 	if changed || !g.settled || g.MetadataStale(d.Now) {
-		epoch, since = g.review(d, g.TopicsWith(m, old), changed, initialize)
+		epoch, missing = g.review(d, g.TopicsWith(m, old), changed)
 	}
 	targetEpoch, target, err := g.Assign(d, epoch, m, g.assign)
 	if err != nil {
@@ -94,6 +95,7 @@ func (g *Group) heartbeat(d *membership.Decision, by membership.Caller, req *kms
 	if m.Epoch != targetEpoch || epoch != g.Epoch {
 		m = g.reconcile(d, m, targetEpoch, target)
 	}
+	since := g.askFor(d, missing, initialize)
 	g.RenewSession(d, m.ID)
 
 	resp.MemberID, resp.MemberEpoch = &m.ID, m.Epoch
@@ -125,23 +127,31 @@ func (g *Group) sender(d *membership.Decision, id string, epoch int32) (*member,
 	return g.Sender(d, id, nil, epoch, membership.Owned[protocol.UUID]{})
 }
 
-// review compares the subscribed topics with the group's metadata hash, ledger and target assignment. It requests the
-// initialization of new partitions, and raises the group epoch if bump is set or anything differs. It returns the epoch, and
-// since when partitions are being initialized; zero if none are.
-func (g *Group) review(d *membership.Decision, topics membership.Subscriptions, bump bool, initialize func(group string)) (epoch int32, since time.Time) {
-	missing := g.uninitialized(topics)
-	isNew := func(p sharestate.Partition) bool { return !contains(g.ledger[p.Topic].initializing, p.Index) }
-	ask := len(missing) > 0 && (!d.Now.Before(g.retryAt) || slices.ContainsFunc(missing, isNew))
-
+// review compares the subscribed topics with the group's metadata hash, ledger and target assignment. It raises the group
+// epoch if bump is set or anything differs. It returns the epoch, and the partitions that are not initialized.
+func (g *Group) review(d *membership.Decision, topics membership.Subscriptions, bump bool) (epoch int32, missing []sharestate.Partition) {
+	missing = g.uninitialized(topics)
 	epoch = g.Epoch
-	if hash := g.Partition.MetadataHash(topics); bump || ask || hash != g.MetadataHash || g.unassigned() {
+	if hash := g.Partition.MetadataHash(topics); bump || g.mustAsk(d.Now, missing) || hash != g.MetadataHash || g.unassigned() {
 		epoch++
 		d.Write(g.epochRecord(epoch, hash))
 	}
 	g.MetadataChecked(d, epoch)
 	membership.Soft(d, func(g *Group) { g.settled = len(missing) == 0 })
+	return epoch, missing
+}
+
+// mustAsk reports whether one of the missing partitions is new, or it is time to repeat their initialization.
+func (g *Group) mustAsk(now time.Time, missing []sharestate.Partition) bool {
+	isNew := func(p sharestate.Partition) bool { return !contains(g.ledger[p.Topic].initializing, p.Index) }
+	return len(missing) > 0 && (!now.Before(g.retryAt) || slices.ContainsFunc(missing, isNew))
+}
+
+// askFor requests the initialization of the missing partitions if that is due. It returns since when partitions are being
+// initialized; zero if none are.
+func (g *Group) askFor(d *membership.Decision, missing []sharestate.Partition, initialize func(group string)) (since time.Time) {
 	switch {
-	case ask:
+	case g.mustAsk(d.Now, missing):
 		retry := max(config.GroupShareInitializeRetryIntervalMs.Get(g.Partition.View), config.OffsetsCommitTimeoutMs.Get(g.Partition.View))
 		d.Write(g.update(missing, beginInitialization))
 		d.And(coordinator.Result{Committed: func() { initialize(g.ID()) }})
@@ -150,7 +160,7 @@ func (g *Group) review(d *membership.Decision, topics membership.Subscriptions, 
 	case len(missing) > 0:
 		since = g.askedAt
 	}
-	return epoch, since
+	return since
 }
 
 // unassigned reports whether the target assignment of the current group epoch lacks an initialized partition of a subscribed
