@@ -37,6 +37,7 @@ SLOW := \
   TestKafkaLogDirToolsPrintTheSame \
   TestKafkaShareToolsPrintTheSame \
   TestKafkaToolsPrintTheSameInOtherForms \
+  TestKafkaToolsPrintTheSameWithOtherOptions \
   TestLogDirOfKafkaIsReadTheSame \
   TestMembersRejoinAFullGroup \
   TestMetadataShellShowsTheSame \

@@ -136,5 +136,9 @@ func TestKafkaClusterToolsPrintTheSame(t *testing.T) {
 	ask(asked{tool: elect, args: "--bootstrap-server {B} --election-type preferred --path-to-json-file {D}/elect.json"},
 		asked{tool: elect, args: "--bootstrap-server {B} --election-type preferred --topic moved --partition 0"},
 		asked{tool: elect, args: "--bootstrap-server {B} --election-type preferred --all-topic-partitions"},
-		asked{tool: topic, args: "--bootstrap-server {B} --describe", any: true})
+		asked{tool: topic, args: "--bootstrap-server {B} --describe", any: true},
+		asked{tool: topic, args: "--bootstrap-server {B} --alter --topic alone --partitions 3 --replica-assignment 3,1,2"},
+		asked{tool: reassign, args: "--bootstrap-server {B} --execute --reassignment-json-file {D}/grow.json --disallow-replication-factor-change", fail: true},
+		asked{tool: "TransactionsCommand", args: "--bootstrap-server {B} describe-producers --topic led --partition 0 --broker-id 2"},
+		asked{tool: "MetadataQuorumCommand", args: "--bootstrap-server {B} remove-controller --unregister -i 3 -d " + uuidOf(3)})
 }

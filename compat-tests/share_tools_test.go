@@ -21,14 +21,9 @@ func TestKafkaShareToolsPrintTheSame(t *testing.T) {
 		"explicit": "share.acknowledgement.mode=explicit\n"} {
 		must(t, os.WriteFile(filepath.Join(pair.dir, name), []byte(text), 0o600))
 	}
-	// ask runs a tool with each line of arguments. It must fail with those that begin with !.
 	ask := func(a asked, lines string) {
-		common := "--bootstrap-server {B} " + a.args + " "
-		for line := range strings.Lines(strings.TrimSpace(lines)) {
-			line, a.fail = strings.CutPrefix(strings.TrimSpace(line), "! ")
-			a.args = common + line
-			pair.ask(t, a)
-		}
+		a.args = "--bootstrap-server {B} " + a.args
+		pair.askLines(t, a, lines)
 	}
 	groups := asked{tool: "consumer.group.ShareGroupCommand", any: true}
 	ask(asked{tool: "GroupsCommand", args: "--list", any: true}, "--share\n--group-type share\n--protocol share\n--consumer")

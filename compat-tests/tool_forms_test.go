@@ -248,7 +248,7 @@ func askRareOptions(ask func(tool string, forms ...asked)) {
 	ask("DeleteRecordsCommand", asked{args: configured + "--offset-json-file {D}/delete.json"})
 	ask("TransactionsCommand", asked{args: b + "abort --topic older --partition 0 --producer-id 77 --producer-epoch 1 --coordinator-epoch 1"},
 		asked{args: b + "abort --topic older --partition 0 --producer-id 77 --producer-epoch 0 --coordinator-epoch 1", fail: true, each: regexp.MustCompile(`Failed to abort.*`)})
-	ask("BrokerApiVersionsCommand", asked{args: configured, only: regexp.MustCompile(`^\t\w+\(\d+\): \d+`)})
+	ask("BrokerApiVersionsCommand", asked{args: configured})
 	ask("FeatureCommand",
 		asked{args: configured + "describe --node-id 1", mask: []*regexp.Regexp{regexp.MustCompile(`Epoch: \d+`)}},
 		asked{args: b + "upgrade --metadata 4.0 --dry-run", fail: true})

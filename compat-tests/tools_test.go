@@ -18,6 +18,7 @@ import (
 type asked struct {
 	tool  string
 	args  string
+	input string           // what the tool reads from stdin
 	mask  []*regexp.Regexp // additional differences that are allowed: each match becomes #
 	fail  bool             // the tool must end with an error, the same from both
 	any   bool             // lines come in any order
@@ -69,7 +70,7 @@ func TestKafkaToolsPrintTheSame(t *testing.T) {
 		{tool: "GetOffsetShell", args: "--bootstrap-server {B} --topic lines --time earliest-pending-upload"},
 		{tool: "GetOffsetShell", args: "--bootstrap-server {B} --topic lines --time 0"},
 		{tool: "GetOffsetShell", args: "--bootstrap-server {B} --topic lines --time 4102444800000"},
-		{tool: "BrokerApiVersionsCommand", args: "--bootstrap-server {B}", only: regexp.MustCompile(`^\t\w+\(\d+\): \d+`)},
+		{tool: "BrokerApiVersionsCommand", args: "--bootstrap-server {B}"},
 		{tool: "MetadataQuorumCommand", args: "--bootstrap-server {B} describe --status", mask: []*regexp.Regexp{
 			regexp.MustCompile(`(HighWatermark|LeaderEpoch|MaxFollowerLag|MaxFollowerLagTimeMs):\s+-?\d+`), endpoint}},
 		{tool: "MetadataQuorumCommand", args: "--bootstrap-server {B} describe --replication", mask: []*regexp.Regexp{regexp.MustCompile(`\b\d{2,}\b`)}},
@@ -78,7 +79,7 @@ func TestKafkaToolsPrintTheSame(t *testing.T) {
 		{tool: "ClusterTool", args: "cluster-id --bootstrap-server {B}"},
 		{tool: "ClusterTool", args: "list-endpoints --bootstrap-server {B}", mask: []*regexp.Regexp{numbers}},
 		{tool: "ClusterTool", args: "list-endpoints --bootstrap-controller {C}", mask: []*regexp.Regexp{numbers}},
-		{tool: "ClusterTool", args: "api-versions --bootstrap-server {B}", only: regexp.MustCompile(`^\t\w+\(\d+\): \d+`)},
+		{tool: "ClusterTool", args: "api-versions --bootstrap-server {B}"},
 		{tool: "LogDirsCommand", args: "--bootstrap-server {B} --describe", mask: []*regexp.Regexp{sizes}},
 		{tool: "ProducerPerformance", args: "--topic perf --num-records 20000 --record-size 100 --throughput -1 --bootstrap-server {B}", mask: []*regexp.Regexp{numbers, regexp.MustCompile(`(?m)^.*records sent.*\n`)}},
 		{tool: "FeatureCommand", args: "--bootstrap-server {B} describe", mask: []*regexp.Regexp{regexp.MustCompile(`Epoch: \d+`)}},
@@ -192,6 +193,17 @@ func (p toolPair) ask(t *testing.T, a asked) {
 	})
 }
 
+// askLines is ask for each line of further arguments. The tool must fail with those that begin with !.
+func (p toolPair) askLines(t *testing.T, a asked, lines string) {
+	t.Helper()
+	common := a.args + " "
+	for line := range strings.Lines(strings.TrimSpace(lines)) {
+		line, a.fail = strings.CutPrefix(strings.TrimSpace(line), "! ")
+		a.args = common + line
+		p.ask(t, a)
+	}
+}
+
 // outputs runs the tool for both at once.
 func (p toolPair) outputs(t *testing.T, a asked) (want, got string) {
 	t.Helper()
@@ -223,9 +235,9 @@ func (a asked) run(args []string) (string, error) {
 	case a.until != "":
 		text, err := runUntil(cmd, a.until)
 		return a.normal(text), err
-	case strings.HasPrefix(a.tool, "Verifiable"): // they print a summary when their JVM ends
+	case a.input != "", strings.HasPrefix(a.tool, "Verifiable"): // these print a summary when their JVM ends
 		var out, stderr strings.Builder
-		cmd.Stdout, cmd.Stderr = &out, &stderr
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(a.input), &out, &stderr
 		err = cmd.Run()
 		text, errs = out.String(), stderr.String()
 	default:
@@ -279,6 +291,9 @@ func firstLines(s string, n int) string {
 	return strings.Join(lines[:min(n, len(lines))], "\n")
 }
 
+// Of the words that are long enough to contain a Uuid, names such as those of exceptions are compared. A Uuid ends with A, Q, g or w.
+var longWords, longNames = regexp.MustCompile(`[\w-]{22,}`), regexp.MustCompile(`^\D*[^\dAQgw]$`)
+
 // normal removes the differences that are allowed.
 func (a asked) normal(text string) string {
 	lines := strings.Split(text, "\n")
@@ -291,7 +306,16 @@ func (a asked) normal(text string) string {
 		}
 	}
 	text = strings.Join(lines, "\n")
-	for _, m := range append([]*regexp.Regexp{times, paths, ports, ids, uuids}, a.mask...) {
+	for _, m := range []*regexp.Regexp{times, paths, ports, ids} {
+		text = m.ReplaceAllString(text, "#")
+	}
+	text = longWords.ReplaceAllStringFunc(text, func(word string) string {
+		if longNames.MatchString(word) {
+			return word
+		}
+		return uuids.ReplaceAllString(word, "#")
+	})
+	for _, m := range a.mask {
 		text = m.ReplaceAllString(text, "#")
 	}
 	return spaces.ReplaceAllString(text, " ")
