@@ -80,6 +80,9 @@ var effects = map[string]string{
 	"ConnectionsMaxReauthMs":                "A client must log in again within this time; 0 lets a login last.",
 	"SASLMechanismControllerProtocol":       "How this node logs in to controllers.",
 	"SASLLoginRefreshWindowFactor":          "The part of a token's life after which the next connection gets a new one.",
+	"SASLLoginRefreshWindowJitter":          "At most this part of a token's life is added to the window factor, at random.",
+	"SASLLoginRefreshMinPeriodSeconds":      "A token is kept at least this long, unless it ends too soon for this time and the buffer together.",
+	"SASLLoginRefreshBufferSeconds":         "A token is due for renewal this long before its end at the latest, unless it ends too soon for this time and the minimum period together.",
 	"SASLMechanismInterBrokerProtocol":      "How this broker logs in to others.",
 	"MaxRequestPartitionSizeLimit":          "Most partitions that one DescribeTopicPartitions answers.",
 	"MaxIncrementalFetchSessionCacheSlots":  "Fetch sessions kept; further ones are answered without a session.",
@@ -145,7 +148,7 @@ var effects = map[string]string{
 	"LogCleanerBackoffMs":           "Pause when there is nothing to compact.",
 	"LogCleanerDedupeBufferSize":    "Memory for the keys of a compaction, over all threads.",
 	"LogCleanerIOBufferSize":        "Memory for reading and writing during a compaction, over all threads.",
-	"LogCleanerIOBufferLoadFactor":  "How full the memory for keys may get.",
+	"LogCleanerIOBufferLoadFactor":  "How full the memory for keys may get; more than 0.95 counts as 0.95.",
 	"LogCleanerIOMaxBytesPerSecond": "Limit of a compaction's reads and writes.",
 
 	// replication

@@ -59,9 +59,8 @@ var reasons = []struct{ pattern, text string }{
 	{"log.initial.task.delay.ms", "Background work begins at once; it does not slow the start."},
 	{"replica.socket.receive.buffer.bytes", "The system finds the size."},
 	{"server.max.startup.time.ms", "A start has no time limit; what it waits for is logged every ten seconds."},
-	{"sasl.login.refresh.*", "A token is renewed by the next connection that needs it."},
 	{"sasl.login.*.timeout.ms", "A token provider has 10 s to answer."},
-	{"sasl.*.retry.backoff.*", "The next connection asks the token provider again."},
+	{"sasl.*.retry.backoff.*", "A later connection asks the token provider again."},
 	{"socket.connection.setup.timeout.max.ms", "The time for connecting does not grow: socket.connection.setup.timeout.ms."},
 	{"socket.listen.backlog.size", "It is the system's: net.core.somaxconn."},
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strings"
@@ -46,7 +47,10 @@ func (s setting) tokenLogin(class string) (Login, error) {
 			return nil, err
 		}
 	}
-	tokens := &tokenSource{fetch: fetch, clock: s.node.Clock, window: config.SASLLoginRefreshWindowFactor.Get(s.view)}
+	tokens := &tokenSource{fetch: fetch, clock: s.node.Clock, window: config.SASLLoginRefreshWindowFactor.Get(s.view),
+		jitter:    config.SASLLoginRefreshWindowJitter.Get(s.view),
+		minPeriod: time.Duration(config.SASLLoginRefreshMinPeriodSeconds.Get(s.view)) * time.Second,
+		buffer:    time.Duration(config.SASLLoginRefreshBufferSeconds.Get(s.view)) * time.Second}
 	return func(string) (Client, error) {
 		token, err := tokens.current()
 		return &oauthbearerClient{token: hide(token), extensions: extensions}, err
@@ -119,35 +123,67 @@ func (s setting) provider(module loginModule) (func(context.Context) (string, er
 
 // A tokenSource keeps a token for most of its life.
 type tokenSource struct {
-	fetch  func(context.Context) (string, error)
-	clock  clock.Clock
-	window float64 // the part of a token's life after which the next login gets a new one
+	fetch     func(context.Context) (string, error)
+	clock     clock.Clock
+	window    float64       // the part of a token's life after which the next login gets a new one
+	jitter    float64       // at most this part is added
+	minPeriod time.Duration // how long a token is kept at least
+	buffer    time.Duration // how long before its end it is replaced at the latest
 
-	mu    sync.Mutex // guards the rest, and lets one login at a time ask the provider
-	token secret
-	renew time.Time
+	mu      sync.Mutex // guards the rest, and lets one login at a time ask the provider
+	token   secret
+	renewAt time.Time
+	ends    time.Time
 }
+
+// tokenRetry is how long a provider that has failed is left alone, while the old token is valid.
+const tokenRetry = 10 * time.Second
 
 func (t *tokenSource) current() (string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now := t.clock.Now()
-	if now.Before(t.renew) {
+	if now := t.clock.Now(); now.Before(t.renewAt) && now.Before(t.ends) {
 		return t.token.reveal(), nil
 	}
+	if err := t.renewLocked(); err != nil {
+		now := t.clock.Now()
+		if !now.Before(t.ends) {
+			return "", err
+		}
+		t.renewAt = now.Add(tokenRetry)
+	}
+	return t.token.reveal(), nil
+}
+
+func (t *tokenSource) renewLocked() error {
 	token, err := t.fetch(context.Background())
 	if err != nil {
-		return "", fmt.Errorf("no token to log in with: %w", err)
+		return fmt.Errorf("no token to log in with: %w", err)
 	}
 	claims := jwt.MapClaims{}
 	if _, _, err := jwt.NewParser().ParseUnverified(token, claims); err != nil {
-		return "", errors.New("the token provider gave something that is no JSON Web Token")
+		return errors.New("the token provider gave something that is no JSON Web Token")
 	}
-	t.token, t.renew = hide(token), now
-	if expires, err := claims.GetExpirationTime(); err == nil && expires != nil {
-		t.renew = now.Add(time.Duration(float64(expires.Sub(now)) * t.window))
+	now := t.clock.Now()
+	var age, left time.Duration
+	if issued, _ := claims.GetIssuedAt(); issued != nil {
+		age = now.Sub(issued.Time)
 	}
-	return token, nil
+	if expires, _ := claims.GetExpirationTime(); expires != nil {
+		left = expires.Sub(now)
+	}
+	t.token, t.renewAt, t.ends = hide(token), now.Add(t.keepFor(age, left)), now.Add(left)
+	return nil
+}
+
+// keepFor returns how long a token is used that arrives at this age. If it has too little time left for both minPeriod and buffer,
+// neither counts, nor does its age.
+func (t *tokenSource) keepFor(age, left time.Duration) time.Duration {
+	part := t.window + t.jitter*rand.Float64()
+	if left < t.minPeriod+t.buffer {
+		return time.Duration(float64(left) * part)
+	}
+	return min(max(time.Duration(float64(left)*part-float64(age)*(1-part)), t.minPeriod), left-t.buffer)
 }
 
 // resource returns what reads a file: or http(s): URL. A file has to be there already.
