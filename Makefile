@@ -26,6 +26,7 @@ SLOW := \
   TestDynamicKeysHaveTheirEffectAtOnce \
   TestDynamicKeysHaveTheirEffectBetweenBrokers \
   TestDynamicKeysHaveTheirEffectOnClusters \
+  TestDynamicKeysHaveTheirEffectOnRenewals \
   TestEcosystem \
   TestEveryPanelOfTheDashboardHasData \
   TestFiftyMembersSettle \

@@ -11,18 +11,39 @@ import (
 
 // Effects that only show in a broker's system calls.
 
-// traced returns what strace tells of the broker's calls on files while do runs.
-func (b *dynamicBroker) traced(files []string, do func(), options ...string) string {
+// traced returns what strace tells of the broker's calls on files while do runs, which can read the calls so far.
+func (b *dynamicBroker) traced(files []string, do func(calls func() string), options ...string) string {
 	out := filepath.Join(b.t.TempDir(), "calls")
 	for _, file := range files {
 		options = append(options, "-P", file)
 	}
 	strace := launch(b.t, "", "attached", "strace", append(options, "-f", "-s", "0", "-e", "signal=none", "-o", out, "-p", fmt.Sprint(b.n.cmd.Process.Pid))...)
-	do()
+	calls := func() string {
+		text, err := os.ReadFile(out)
+		must(b.t, err)
+		return string(text)
+	}
+	do(calls)
 	strace.stop(patience)
-	text, err := os.ReadFile(out)
-	must(b.t, err)
-	return string(text)
+	return calls()
+}
+
+// flushed returns a function that looks whether the broker asks Linux to write a segment, or its whole file system, to the disk. It
+// does so after several records in turn, because all logs are flushed now and then anyway. A call counts when it begins, because
+// a busy disk may take long.
+func flushed(when func(ok func() bool) bool) func(*dynamicBroker) string {
+	return func(b *dynamicBroker) string {
+		topic, each := b.topicOf(), true
+		flush := regexp.MustCompile(`syncfs\(|/` + topic + `-0/\d+\.log>`)
+		b.traced(nil, func(calls func() string) {
+			for i := 0; i < 4 && each; i++ {
+				before := len(calls())
+				b.produce(topic, sized(200))
+				each = when(func() bool { return flush.MatchString(calls()[before:]) })
+			}
+		}, "-y", "-e", "trace=fsync,fdatasync,syncfs")
+		return either(each, "flushed", "not flushed")
+	}
 }
 
 // cleanerReads shows in what pieces a segment of small batches is read for a compaction.
@@ -32,7 +53,7 @@ func cleanerReads(b *dynamicBroker) string {
 		b.produce(topic, sized(10_000))
 	}
 	first := b.files(topic, ".log")[:1]
-	calls := b.traced(first, func() {
+	calls := b.traced(first, func(func() string) {
 		b.alter(topic, "cleanup.policy", "compact")
 		eventually(b.t, patience, topic+" is compacted", func() bool { info, err := os.Stat(first[0]); return err != nil || info.Size() < 100_000 })
 	}, "-e", "trace=pread64")
@@ -56,7 +77,7 @@ func closedAtOnce(b *dynamicBroker) string {
 			files = append(files, file)
 		}
 	}
-	calls := b.traced(files, func() { b.n.stop(patience) }, "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=1s")
+	calls := b.traced(files, func(func() string) { b.n.stop(patience) }, "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=1s")
 	b.start()
 	now, most := 0, 0
 	for line := range strings.Lines(calls) {

@@ -33,12 +33,12 @@ type dynamicKey struct {
 
 	what string                        // what is looked at
 	see  func(b *dynamicBroker) string // what is seen
-	want string                        // what is seen while the value is set; before and after it is something else
+	want string                        // what is seen while the value is set; before and after it is something else. "" if nothing is to change
 
-	with    props  // other dynamic keys in the same request; without see: in the refused one
+	with    props  // other dynamic keys in the same request; without want: in the refused one
 	back    string // set instead of removing the value, where that is forbidden
-	lacks   string // why Dohle has no effect here
-	refused string // without see: a value that is refused, with the same message by both
+	lacks   string // the row of docs/divergence.md that says why it has no effect in Dohle
+	refused string // without want: a value that is refused, with the same message by both
 }
 
 // scopes are where the key is set: for all brokers, for one, for a topic or a group.
@@ -72,6 +72,9 @@ func (k dynamicKey) name(scope string) string {
 	}
 	return k.broker
 }
+
+// intended marks a result of Dohle that may differ from that of Apache Kafka.
+const intended = "; [intended](divergence.md): "
 
 // dynamicResult is an element of dynamic-keys.json, from which docs/configs.md has its table.
 type dynamicResult struct {
@@ -121,7 +124,7 @@ func TestDynamicKeysHaveTheirEffectAtOnce(t *testing.T) {
 			at := k.name(scope) + " " + scope
 			r := dynamicResult{Key: k.name(scope), Scope: scope, Observed: k.what, Kafka: seen["kafka"][at], Dohle: seen["dohle"][at]}
 			if k.lacks != "" && r.Dohle != "" {
-				r.Dohle = "no effect: " + k.lacks
+				r.Dohle += intended + k.lacks
 			}
 			results = append(results, r)
 		}
@@ -141,7 +144,7 @@ func recordDynamic(t *testing.T, results []dynamicResult) {
 		if r.Kafka == "" || r.Dohle == "" {
 			continue // not run, or it failed
 		}
-		if r.Kafka != r.Dohle && !strings.HasPrefix(r.Dohle, "no effect: ") {
+		if r.Kafka != r.Dohle && !strings.Contains(r.Dohle, intended) {
 			t.Errorf("%s %s\nApache Kafka: %s\nDohle:        %s", r.Key, r.Scope, r.Kafka, r.Dohle)
 		}
 		at := slices.IndexFunc(old, func(o dynamicResult) bool { return o.Key == r.Key && o.Scope == r.Scope })
@@ -238,7 +241,7 @@ func newDynamicBroker(t *testing.T, a *authority, start func(*testing.T, string,
 func (b *dynamicBroker) try(k dynamicKey, scope string) string {
 	b.t.Helper()
 	name := k.name(scope)
-	if k.see == nil {
+	if k.want == "" {
 		return b.accepted(k, scope)
 	}
 	before := b.awaited(func() (string, bool) { seen := k.see(b); return seen, seen != k.want })
@@ -249,11 +252,7 @@ func (b *dynamicBroker) try(k dynamicKey, scope string) string {
 		b.t.Fatalf("%s: %s already without the value", name, before)
 	}
 	if scope == "topic" || scope == "group" {
-		configs := map[string]string{name: k.value}
-		if b.onTopic = configs; scope == "group" {
-			b.onTopic, b.onGroup = nil, configs
-		}
-		defer func() { b.onTopic, b.onGroup = nil, nil }()
+		defer b.onNew(scope, props{name: k.value})()
 		return before + " → " + b.awaited(sees(k.want))
 	}
 	kind, target := kmsg.ConfigResourceTypeBroker, map[string]string{"one broker": "1"}[scope]
@@ -283,6 +282,14 @@ func (b *dynamicBroker) try(k dynamicKey, scope string) string {
 	return before + " → " + with
 }
 
+// onNew gives configs to the topics or groups that are made until undo is called.
+func (b *dynamicBroker) onNew(scope string, configs props) (undo func()) {
+	if b.onTopic = configs; scope == "group" {
+		b.onTopic, b.onGroup = nil, configs
+	}
+	return func() { b.onTopic, b.onGroup = nil, nil }
+}
+
 // awaited looks until what is seen will do, for ten seconds at most: a broker learns of a change a moment after the answer.
 func (b *dynamicBroker) awaited(look func() (seen string, done bool)) string {
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
@@ -292,7 +299,7 @@ func (b *dynamicBroker) awaited(look func() (seen string, done bool)) string {
 	}
 }
 
-// accepted sets a key whose effect can't be seen from outside, and a value that is refused.
+// accepted sets a key without an effect that is seen from outside, and a value that is refused. With see it looks for one all the same.
 func (b *dynamicBroker) accepted(k dynamicKey, scope string) string {
 	kind, target := kmsg.ConfigResourceTypeBroker, map[string]string{"one broker": "1"}[scope]
 	switch scope {
@@ -306,22 +313,33 @@ func (b *dynamicBroker) accepted(k dynamicKey, scope string) string {
 		code, message := b.set(kind, target, props{name: k.refused}.with(k.with))
 		result = "; " + k.refused + " refused: " + code + " " + message
 	}
+	looked, lookAgain := "", func() {}
+	if k.see != nil {
+		before := k.see(b)
+		lookAgain = func() { looked = before + " → " + k.see(b) + "; " }
+	}
 	code, message := b.set(kind, target, map[string]string{name: k.value})
 	if code != "NONE" {
 		b.t.Errorf("%s=%s: %s %s", name, k.value, code, message)
 	}
 	if kind == kmsg.ConfigResourceTypeBroker { // the next change depends on it
 		eventually(b.t, patience, name+" is "+k.value, func() bool { return b.isChanged(name) })
+		lookAgain()
 		b.set(kind, target, map[string]string{name: ""})
 		eventually(b.t, patience, name+" is as before", func() bool { return !b.isChanged(name) })
+	} else {
+		defer b.onNew(scope, props{name: k.value})()
+		lookAgain()
 	}
-	return k.value + " accepted" + result
+	return looked + k.value + " accepted" + result
 }
 
 // checkComplete fails for a key that can change, by what the broker says, and is not tried.
-// config.providers is a known difference: Dohle does not read files for values that come from the network.
 func (b *dynamicBroker) checkComplete(keys []dynamicKey) {
-	tried := map[string]bool{"config.providers": true}
+	tried := map[string]bool{}
+	for _, k := range slices.Concat(renewalKeys["ticket"], renewalKeys["token"]) {
+		tried[k.name] = true
+	}
 	for _, k := range peerKeys {
 		tried[k.name] = true
 	}
@@ -382,6 +400,14 @@ func (b *dynamicBroker) set(kind kmsg.ConfigResourceType, target string, values 
 		message = *got.ErrorMessage
 	}
 	return codeName(got.ErrorCode), message
+}
+
+// change sets keys of the first broker, and fails if that is refused.
+func (b *dynamicBroker) change(values props) {
+	b.t.Helper()
+	if code, message := b.set(kmsg.ConfigResourceTypeBroker, "1", values); code != "NONE" {
+		b.t.Fatal(code, message)
+	}
 }
 
 // expand fills in what a value of the table can't know: addresses, and the name, the key or the certificates of an authority's file.

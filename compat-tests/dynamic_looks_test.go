@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sys/unix"
 )
 
 // What is seen of a broker from outside, each time with a new topic, group or connection.
@@ -224,28 +223,6 @@ func fileSize(b *dynamicBroker) string {
 	info, err := os.Stat(b.files(topic, ".log")[1])
 	must(b.t, err)
 	return either(max(info.Size(), 512*info.Sys().(*syscall.Stat_t).Blocks) >= 1_000_000, "full size", "size of the records")
-}
-
-// onDisk returns a function that asks Linux (6.5 or later) whether a segment has unwritten pages. It does so after several records in
-// turn, because all logs are flushed now and then anyway. It fails while other programs keep syncing the file system.
-func onDisk(when func(ok func() bool) bool) func(*dynamicBroker) string {
-	return func(b *dynamicBroker) string {
-		topic := b.topicOf()
-		written := func() bool {
-			f, err := os.Open(b.files(topic, ".log")[0])
-			must(b.t, err)
-			defer f.Close()
-			var pages unix.Cachestat_t
-			must(b.t, unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &pages, 0))
-			return pages.Dirty+pages.Writeback == 0
-		}
-		for range 4 {
-			if b.produce(topic, sized(200)); !when(written) {
-				return "in memory"
-			}
-		}
-		return "on the disk"
-	}
 }
 
 // keysAtOnce looks how far the first compaction of a log gets. The ratio allows no second one.

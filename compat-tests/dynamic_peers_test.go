@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // peerKeys say how a broker connects to others. They are set one after the other, and each counts from the next start.
@@ -25,42 +23,29 @@ var peerKeys = []struct{ name, value, what, pattern string }{
 func TestDynamicKeysHaveTheirEffectBetweenBrokers(t *testing.T) {
 	a, kdc, seen := newAuthority(t), newKDC(t, kafkaOnLocalhost, "kafka/127.0.0.2@EXAMPLE.COM", "other/127.0.0.2@EXAMPLE.COM"), map[string][]string{}
 	for _, side := range bothBrokers {
-		dir, ports := t.TempDir(), freePorts(t, 6)
-		inner, advertised := fmt.Sprintf("127.0.0.1:%d", ports[4]), fmt.Sprintf("127.0.0.2:%d", ports[5])
-		both := props{"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INNER:SASL_SSL", "inter.broker.listener.name": "INNER",
+		p := newPeers(t, side.start, "127.0.0.2", "SASL_SSL", props{
 			"ssl.keystore.type": "PEM", "ssl.keystore.location": a.file("broker.pem"), "ssl.truststore.type": "PEM", "ssl.truststore.location": a.file("ca.pem"),
 			"ssl.endpoint.identification.algorithm": "", "sasl.enabled.mechanisms": "GSSAPI,PLAIN", "sasl.kerberos.service.name": "kafka",
 			"listener.name.inner.gssapi.sasl.jaas.config": kdc.line(kafkaOnLocalhost),
 			"listener.name.inner.plain.sasl.jaas.config":  `org.apache.kafka.common.security.plain.PlainLoginModule required username="b" password="x" user_b="x";`,
-			"metadata.log.max.snapshot.interval.ms":       "2000"} // see afterRestart
-		own, leaders := single(t, filepath.Join(dir, "data"), ports[0], ports[1]).with(both), brokerOnly(2, t.TempDir(), ports[3], ports[1]).with(both)
-		own["listeners"] += fmt.Sprintf(",INNER://127.0.0.1:%d", ports[2])
-		leaders["advertised.listeners"] = leaders["listeners"] + ",INNER://" + advertised
-		leaders["listeners"] += ",INNER://" + inner
-		follower := side.start(t, dir, own, "-t", clusterID, "--standalone")
-		leader := startDohle(t, t.TempDir(), leaders, "-t", clusterID)
-		c := &dynamicCluster{dynamicBroker: &dynamicBroker{rpc: newRPC(t, follower, 1)}}
-		c.create("copied", 2, 1)
+		}, nil)
 		for _, k := range peerKeys {
 			see := func() string {
 				var found []string
 				eventually(t, patience, k.what, func() bool {
-					found = regexp.MustCompile(k.pattern).FindStringSubmatch(overhear(t, a, advertised, inner))
+					found = regexp.MustCompile(k.pattern).FindStringSubmatch(overhear(t, a, p.advertised, p.inner))
 					return found != nil
 				})
 				return found[1]
 			}
-			if code, message := c.set(kmsg.ConfigResourceTypeBroker, "1", props{k.name: k.value}); code != "NONE" {
-				t.Fatal(code, message)
-			}
+			p.change(props{k.name: k.value})
 			time.Sleep(3 * moment)
 			before := see()
-			follower.stop(patience)
-			follower = side.start(t, dir, own)
+			p.restart()
 			seen[side.name] = append(seen[side.name], before+" → after a restart "+see())
 		}
-		leader.kill()
-		follower.kill()
+		p.leader.kill()
+		p.follower.kill()
 	}
 	var results []dynamicResult
 	for i, k := range peerKeys {
@@ -68,6 +53,35 @@ func TestDynamicKeysHaveTheirEffectBetweenBrokers(t *testing.T) {
 		results = append(results, r)
 	}
 	recordDynamic(t, results)
+}
+
+// peers are a broker that is looked at, and a leader that it follows on the listener INNER.
+type peers struct {
+	*dynamicCluster
+	follower, leader  *node
+	advertised, inner string // where the follower connects, and where the leader listens
+	restart           func() // the follower
+}
+
+// newPeers starts both. The leader advertises a free port of host.
+func newPeers(t *testing.T, start starter, host, protocol string, both, followers props) *peers {
+	dir, ports := t.TempDir(), freePorts(t, 6)
+	p := &peers{inner: fmt.Sprintf("127.0.0.1:%d", ports[4]), advertised: fmt.Sprintf("%s:%d", host, ports[5])}
+	both = both.with(props{"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INNER:" + protocol, "inter.broker.listener.name": "INNER",
+		"metadata.log.max.snapshot.interval.ms": "2000"}) // see afterRestart
+	own, leaders := single(t, filepath.Join(dir, "data"), ports[0], ports[1]).with(both).with(followers), brokerOnly(2, t.TempDir(), ports[3], ports[1]).with(both)
+	own["listeners"] += fmt.Sprintf(",INNER://127.0.0.1:%d", ports[2])
+	leaders["advertised.listeners"] = leaders["listeners"] + ",INNER://" + p.advertised
+	leaders["listeners"] += ",INNER://" + p.inner
+	p.follower = start(t, dir, own, "-t", clusterID, "--standalone")
+	p.leader = startDohle(t, t.TempDir(), leaders, "-t", clusterID)
+	p.restart = func() {
+		p.follower.stop(patience)
+		p.follower = start(t, dir, own)
+	}
+	p.dynamicCluster = &dynamicCluster{dynamicBroker: &dynamicBroker{rpc: newRPC(t, p.follower, 1)}}
+	p.create("copied", 2, 1)
+	return p
 }
 
 // overhear passes one connection with TLS on for a moment. It returns how the handshake ended, and what the client has sent.

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -49,6 +50,10 @@ func protectionKeys() (keys []dynamicKey) {
 	add("safe", "TLS 1.2 at a new listener", safe("alice", tls.VersionTLS12), "refused", props{"ssl.enabled.protocols": "TLSv1.3"})
 	add("safe", "another suite at a new listener", safe("alice", tls.VersionTLS12, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), "refused",
 		props{"ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"})
+	for _, key := range []string{"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm", "ssl.secure.random.implementation"} {
+		keys = append(keys, dynamicKey{broker: "listener.name.safe." + key, scope: "per broker", value: "Unknown", what: "a new listener, with a name that Java does not know",
+			see: opens, want: "stays closed", lacks: "P10"})
+	}
 
 	private := func(see func(*dynamicBroker) string) func(*dynamicBroker) string {
 		return func(b *dynamicBroker) string {
@@ -56,10 +61,11 @@ func protectionKeys() (keys []dynamicKey) {
 			return see(b)
 		}
 	}
-	add("private", "a login at a new listener", private(loggedIn), "logged in", props{"sasl.enabled.mechanisms": "PLAIN",
+	add("private", "a login at a new listener", private(func(b *dynamicBroker) string { return either(logsIn(b, "a-secret"), "logged in", "refused") }), "logged in", props{"sasl.enabled.mechanisms": "PLAIN",
 		"plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="a-secret";`})
 	add("private", "a principal that no rule is for, at a new listener", private(withTicket), "refused", props{"sasl.kerberos.principal.to.local.rules": "RULE:[1:$1](bob)s/bob/robert/"})
-	return keys
+	return append(keys, dynamicKey{broker: "config.providers", value: "dir", with: props{"config.providers.dir.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider"},
+		what: "the password at a new listener, set at run time as `${dir:…}`", see: referredPassword, want: "what the file has", lacks: "C6"})
 }
 
 func ofListener(name string, values props) props {
@@ -74,22 +80,33 @@ func ofListener(name string, values props) props {
 func (b *dynamicBroker) open(name string, values props) (closeIt func()) {
 	values = ofListener(name, values).with(props{"listeners": "{listeners}," + name + "://{free}"})
 	change := func(open bool) {
-		if code, message := b.set(kmsg.ConfigResourceTypeBroker, "1", values); code != "NONE" {
-			b.t.Fatal(code, message)
-		}
-		eventually(b.t, patience, name+either(open, " opens", " closes"), func() bool {
-			nc, err := dialFrom(ofFree(b))
-			if err == nil {
-				nc.Close()
-			}
-			return open == (err == nil)
-		})
+		b.change(values)
+		eventually(b.t, patience, name+either(open, " opens", " closes"), func() bool { return b.listens() == open })
 	}
 	change(true)
 	return func() {
 		values = props{"listeners": ""}
 		change(false)
 	}
+}
+
+// listens reports whether the free port takes connections.
+func (b *dynamicBroker) listens() bool {
+	nc, err := dialFrom(ofFree(b))
+	if err == nil {
+		nc.Close()
+	}
+	return err == nil
+}
+
+// opens shows whether a listener with TLS opens.
+func opens(b *dynamicBroker) string {
+	b.change(ofListener("SAFE", props{"ssl.keystore.type": "PEM", "ssl.keystore.location": "file:broker.pem"}).with(props{"listeners": "{listeners},SAFE://{free}"}))
+	eventually(b.t, patience, "SAFE is known", func() bool { return b.isChanged("listeners") })
+	open := soon(b.listens)
+	b.change(props{"listeners": ""})
+	eventually(b.t, patience, "SAFE is gone", func() bool { return !b.isChanged("listeners") && !b.listens() })
+	return either(open, "opens", "stays closed")
 }
 
 // afterRestart says what becomes of a client with TLS 1.2 after a restart.
@@ -139,15 +156,29 @@ func (a *authority) trustBoth(t *testing.T, other *authority) {
 	must(t, os.Rename(other.file("alice.pem"), a.file("foreign.pem")))
 }
 
-// loggedIn logs in at the free port.
-func loggedIn(b *dynamicBroker) string {
-	client, err := kgo.NewClient(kgo.SeedBrokers(ofFree(b)), kgo.SASL(plain.Auth{User: "alice", Pass: "a-secret"}.AsMechanism()))
+// referredPassword shows which password counts at a listener whose JAAS line refers to a file.
+func referredPassword(b *dynamicBroker) string {
+	dir := b.t.TempDir()
+	must(b.t, os.WriteFile(filepath.Join(dir, "alice"), []byte("a-secret"), 0o600))
+	reference := "${dir:" + dir + ":alice}"
+	defer b.change(ofListener("PRIVATE", props{"sasl.enabled.mechanisms": "", "plain.sasl.jaas.config": ""}))
+	defer b.open("PRIVATE", props{"sasl.enabled.mechanisms": "PLAIN",
+		"plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="` + reference + `";`})()
+	if logsIn(b, reference) {
+		return "the reference itself"
+	}
+	return either(logsIn(b, "a-secret"), "what the file has", "neither")
+}
+
+// logsIn reports whether alice can log in at the free port.
+func logsIn(b *dynamicBroker, password string) bool {
+	client, err := kgo.NewClient(kgo.SeedBrokers(ofFree(b)), kgo.SASL(plain.Auth{User: "alice", Pass: password}.AsMechanism()))
 	must(b.t, err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(b.t.Context(), 2*moment)
 	defer cancel()
 	_, err = client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrApiVersionsRequest())
-	return either(err == nil, "logged in", "refused")
+	return err == nil
 }
 
 // writeJavaStores writes the broker's key into broker.jks, and the other authority into foreign.p12.

@@ -31,8 +31,8 @@ func dynamicKeys() []dynamicKey {
 		{broker: "log.index.size.max.bytes", topic: "segment.index.bytes", value: "12", what: "batches with an index entry each", see: indexFull, want: "a new segment"},
 		{broker: "log.index.interval.bytes", topic: "index.interval.bytes", value: "10", what: "the index of a segment of 2 kB", see: indexEntries, want: "entries"},
 		{broker: "log.preallocate", topic: "preallocate", value: "true", what: "the size or disk space of a new segment of 1 MB", see: fileSize, want: "full size"},
-		{broker: "log.flush.interval.messages", topic: "flush.messages", value: "1", what: "records when they are acknowledged", see: onDisk(func(ok func() bool) bool { return ok() }), want: "on the disk"},
-		{broker: "log.flush.interval.ms", topic: "flush.ms", value: "100", what: "records a moment later", see: onDisk(soon), want: "on the disk"},
+		{broker: "log.flush.interval.messages", topic: "flush.messages", value: "1", what: "records when they are acknowledged", see: flushed(func(ok func() bool) bool { return ok() }), want: "flushed"},
+		{broker: "log.flush.interval.ms", topic: "flush.ms", value: "100", what: "records a moment later", see: flushed(soon), want: "flushed"},
 
 		// retention and compaction
 		{broker: "log.retention.ms", topic: "retention.ms", value: "1000", what: "records from an hour ago", see: startMoves, want: "the log start moves"},
@@ -90,6 +90,15 @@ func dynamicKeys() []dynamicKey {
 	return slices.Concat(protectionKeys(), keys, deliveryKeys(), unseen())
 }
 
+// idleKeys say, by a part of their names, where one would expect the effect of keys that have none on Apache Kafka either.
+var idleKeys = map[string]dynamicKey{
+	"local.retention":           {what: "four old segments, without tiered storage", see: startMoves},
+	"consumer.assignor.offload": {what: "the second member of a group", see: secondMember},
+	"share.assignor.offload":    {what: "the second member of a group", see: secondShareMember},
+	"streams.assignor.offload":  {what: "a task with state that moves to a new member", see: movedTask},
+	"warmup.replicas":           {what: "a task with state that moves to a new member", see: movedTask},
+}
+
 // unseen are the keys that have no effect on a running Dohle, with a value that is accepted and one that is refused.
 func unseen() (keys []dynamicKey) {
 	for line := range strings.Lines(`
@@ -97,7 +106,7 @@ broker background.threads 12 100
 broker num.io.threads 10 100
 broker num.network.threads 4 100
 broker metric.reporters org.apache.kafka.common.metrics.JmxReporter
-broker log.local.retention.bytes 1000 -3
+broker log.local.retention.bytes 99 -3
 broker log.local.retention.ms 1000 -3
 broker log.remote.copy.lag.bytes 1000 -2
 broker log.remote.copy.lag.ms 1000 -2
@@ -118,19 +127,12 @@ broker group.share.assignor.offload.enable false x
 broker group.streams.assignor.offload.enable false x
 one principal.builder.class org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder com.example.Builder
 one sasl.kerberos.kinit.cmd /bin/kinit
-one sasl.kerberos.min.time.before.relogin 1000 x
-one sasl.kerberos.ticket.renew.jitter 0.1 x
-one sasl.kerberos.ticket.renew.window.factor 0.7 x
-one sasl.login.refresh.buffer.seconds 100 x
-one sasl.login.refresh.min.period.seconds 100 x
-one sasl.login.refresh.window.factor 0.7 x
-one sasl.login.refresh.window.jitter 0.1 x
 one ssl.engine.factory.class org.apache.kafka.common.security.ssl.DefaultSslEngineFactory
 one ssl.keymanager.algorithm PKIX
 one ssl.provider SunJSSE
 one ssl.secure.random.implementation SHA1PRNG
 one ssl.trustmanager.algorithm SunX509
-topic local.retention.bytes 1000 -3
+topic local.retention.bytes 99 -3
 topic local.retention.ms 1000 -3
 topic remote.copy.lag.bytes 1000 -2
 topic remote.copy.lag.ms 1000 -2
@@ -141,13 +143,18 @@ group consumer.assignor.offload.enable false x
 group share.assignor.offload.enable false x
 group streams.assignor.name sticky x
 group streams.assignor.offload.enable false x
-group streams.num.warmup.replicas 1 -1
+group streams.num.warmup.replicas 0 -1
 `) {
 		f := append(strings.Fields(line), "", "")
 		if f[0] == "" {
 			continue
 		}
 		k := dynamicKey{value: f[2], refused: f[3], what: "values"}
+		for part, look := range idleKeys {
+			if strings.Contains(f[1], part) {
+				k.what, k.see = look.what+"; values", look.see
+			}
+		}
 		switch f[0] {
 		case "broker":
 			k.broker = f[1]
