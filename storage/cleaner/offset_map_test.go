@@ -16,6 +16,9 @@ func TestAFullMapHasAFreeSlotWhateverItsLoadFactor(t *testing.T) {
 			for offset := int64(0); m.put(fmt.Append(nil, offset), offset); offset++ {
 				require.Less(t, m.used, len(m.slots), "load %v, %d keys", load, keys)
 			}
+			if load >= 1 {
+				require.EqualValues(t, min(keys, 95), m.used)
+			}
 			require.EqualValues(t, -1, m.get([]byte("missing")))
 		}
 	}
