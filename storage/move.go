@@ -361,8 +361,8 @@ func (l *Log) dropSuffix() error {
 }
 
 // RecoverMove decides at the start what becomes of a partition with a future log. assigned is the directory in which the
-// controller has the replica. If the future log has taken over already, it becomes the partition's log. Otherwise nothing
-// happens: the move goes on if the log is there.
+// controller has the replica, zero if the metadata.version has no directories. If the future log has taken over already, it
+// becomes the partition's log. Otherwise nothing happens: the move goes on if the log is there.
 func (s *Store) RecoverMove(tp protocol.TopicPartition, assigned protocol.UUID) error {
 	f, ok := s.Future(tp)
 	if !ok || f.Err() != nil {
@@ -380,7 +380,7 @@ func (s *Store) RecoverMove(tp protocol.TopicPartition, assigned protocol.UUID) 
 		if err := s.o.FS.SyncDir(l.Dir().path); err != nil {
 			return l.fail("remove the old copy of", err)
 		}
-	case !here && (s.has(assigned) || !s.allOnline()): // the log has vanished, or may be in the directory that is offline
+	case !here && (!assigned.IsZero() || !s.AllOnline()): // the log has vanished, or may be in the directory that is offline
 		return nil
 	}
 	f.files.Lock()
@@ -407,10 +407,7 @@ func (f *Log) supersedes(l *Log) bool {
 	return cmp.Or(cmp.Compare(copied, epoch), cmp.Compare(f.LogEndOffset(), l.LogEndOffset())) >= 0
 }
 
-func (s *Store) has(dir protocol.UUID) bool {
-	return slices.ContainsFunc(s.dirs, func(d *Dir) bool { return d.ID() == dir })
-}
-
-func (s *Store) allOnline() bool {
+// AllOnline reports whether no log directory has failed.
+func (s *Store) AllOnline() bool {
 	return !slices.ContainsFunc(s.dirs, func(d *Dir) bool { return !d.Online() })
 }

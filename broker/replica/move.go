@@ -65,7 +65,7 @@ func (m *Manager) MoveTo(tp protocol.TopicPartition, dir string) error {
 	if moving || p.log.Dir() == target {
 		return nil
 	}
-	if slices.ContainsFunc(dirs, func(d *storage.Dir) bool { return !d.Online() }) { // it may have a copy already
+	if !m.o.Store.AllOnline() { // it may have a copy already
 		return fmt.Errorf("%s cannot move while a log directory is offline: %w", tp, kerr.KafkaStorageError)
 	}
 	if _, err := m.o.Store.StartMove(tp, target); err != nil {
@@ -89,7 +89,11 @@ func (m *Manager) recoverMove(tp protocol.TopicPartition, topicID protocol.UUID,
 		return err
 	}
 	if _, ok := m.o.Store.Log(tp); !ok {
-		return fmt.Errorf("%s has an incomplete copy in %s, and its log has vanished or is in a directory that is offline: %w", tp, future.Dir().Path(), kerr.KafkaStorageError)
+		if m.o.Store.AllOnline() && spare(reg, m.o.NodeID) { // it is copied anew from the leader
+			return m.o.Store.CancelMove(tp)
+		}
+		return fmt.Errorf("%s has an incomplete copy in %s, and its log has vanished or is in a directory that is offline; "+
+			"restore that directory or let another replica lead, and start this broker again: %w", tp, future.Dir().Path(), kerr.KafkaStorageError)
 	}
 	notify(m.moves.wake)
 	return nil

@@ -121,6 +121,39 @@ func TestACopyThatFallsBehindAgainDoesNotCountAsTheReplica(t *testing.T) {
 	require.EqualValues(t, 1, p.Log().LogEndOffset())
 }
 
+// A replica is half copied from /d1 to /d0 when its broker stops, and the next start has only /d0.
+func TestAnIncompleteCopyNeverBecomesTheReplica(t *testing.T) {
+	for _, assigned := range []protocol.UUID{dirIDs[1], metadata.DirectoryLost, metadata.DirectoryUnassigned} {
+		for _, inSync := range []int32{1, 2} {
+			disk := vfs.NewMem()
+			r := newRig(t, disk)
+			r.apply(topicOf("a", idOf("a"), dirIDs[1], 1)...)
+			p, err := r.m.ByID(idOf("a"), 0)
+			require.NoError(t, err)
+			_, err = r.append(p, AcksAll)
+			require.NoError(t, err)
+			require.NoError(t, r.m.MoveTo(p.tp, "/d0"))
+			copied, _, err := r.m.NextMove().Advance(r.img)
+			require.NoError(t, err)
+			require.Positive(t, copied)
+			_, err = r.append(p, AcksAll)
+			require.NoError(t, err)
+			require.NoError(t, r.store.Close())
+
+			r = newRigOn(t, disk, "/d0")
+			r.apply(&metadata.TopicRecord{Name: "a", TopicId: idOf("a")}, &metadata.PartitionRecord{TopicId: idOf("a"), Replicas: []int32{1, 2},
+				Isr: []int32{inSync}, Leader: inSync, Directories: []protocol.UUID{assigned, assigned}})
+			log, served := r.store.Log(p.tp)
+			_, kept := r.store.Future(p.tp)
+			require.Equal(t, inSync == 2, served, assigned)
+			require.Equal(t, inSync == 1, kept, assigned)
+			if served {
+				require.Zero(t, log.LogEndOffset())
+			}
+		}
+	}
+}
+
 func TestMovesThatAreRefused(t *testing.T) {
 	fault := vfs.NewFault(vfs.NewMem())
 	r, p := newMovingRig(t, fault, 1)
