@@ -92,8 +92,8 @@ func formatFlag(cfg *config.File) string {
 	return ""
 }
 
-// openStore opens the log directories. The cluster id is that of the metadata log's directory; a directory that is
-// still empty, such as a new disk, joins that cluster.
+// openStore opens the log directories. The cluster id is that of the metadata log's directory. Only with FormatEmpty does an
+// empty directory join that cluster: it may be where a disk should have been mounted.
 func (b *Broker) openStore(codecs *compress.Codecs) error {
 	dir := b.cfg.MetadataDir()
 	meta, err := storage.ReadMetaProperties(b.o.FS, dir)
@@ -102,6 +102,11 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 	}
 	if err != nil {
 		return err
+	}
+	for _, other := range b.cfg.LogDirs() {
+		if _, err := storage.ReadMetaProperties(b.o.FS, other); errors.Is(err, storage.ErrNotFormatted) && !b.o.FormatEmpty {
+			return fmt.Errorf("%w. Mount its disk; if it is a new one, repeat this node's dohle format -t %s with --ignore-formatted", err, meta.ClusterID)
+		}
 	}
 	if !slices.Contains(b.cfg.LogDirs(), dir) {
 		if b.metadataLock, err = b.o.FS.Lock(path.Join(dir, ".lock")); err != nil {

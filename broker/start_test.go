@@ -76,6 +76,17 @@ func TestDirectoriesOfOthersAreRefused(t *testing.T) {
 		o.FormatEmpty = true
 		works(t, o)
 	})
+	t.Run("a disk that is not mounted", func(t *testing.T) {
+		for _, mountPoint := range []bool{false, true} {
+			mem, o := own(map[string]string{"log.dirs": "/a,/b"})
+			works(t, o)
+			require.NoError(t, mem.Rename("/b", "/away"))
+			if o.FormatEmpty = false; mountPoint {
+				require.NoError(t, mem.MkdirAll("/b"))
+			}
+			require.Contains(t, refused(t, o), "/b: not formatted: meta.properties is missing. Mount its disk")
+		}
+	})
 	t.Run("another node", func(t *testing.T) {
 		mem, o := own(nil)
 		ready := works(t, o)
