@@ -69,6 +69,9 @@ func (l *Log) waitForSpace(write func() error) error {
 		err := write()
 		if vfs.NoSpace(err) {
 			l.Dir().refuse(err)
+			if l.store != nil {
+				l.store.RemoveDue() // the maintenance loop, which would do it, may be waiting for this log
+			}
 		}
 		return err
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/dohle-io/dohle/internal/clock"
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
@@ -180,6 +181,22 @@ func TestTheCleanerDoesNotFillADiskAgainThatHasNoMoreSpace(t *testing.T) {
 		b.clean()
 		require.Equal(t, step.attempts, attempts, step)
 	}
+}
+
+// No maintenance loop runs here, as if it waited for the log.
+func TestALogThatStartsAnewGetsTheSpaceOfItsOldSegments(t *testing.T) {
+	mem := vfs.NewMem()
+	disk := vfs.NewFault(mem)
+	b := newTestStore(t, disk)
+	o := b.options()
+	o.Clocks, o.Reserve = clock.System(), func() int64 { return 1 }
+	var err error
+	b.store, err = Open(o)
+	require.NoError(t, err)
+	mustAppend(t, b.log(), batchOf(1, 9, 1))
+	disk.Fail(vfs.Rule{Kinds: vfs.KindCreate, Pattern: "*.log", Nth: 1, Last: 3, Err: syscall.ENOSPC})
+	require.NoError(t, b.log().TruncateFullyAndStartAt(100))
+	require.NotContains(t, strings.Join(list(t, mem, "/data/t-0"), " "), segment.DeletedSuffix)
 }
 
 // On ext4 a longer name may need another block of its directory.
