@@ -173,6 +173,11 @@ func TestAFormerMemberDoesNotUndoAResetOfOffsets(t *testing.T) {
 	for name, act := range map[string]func(*worker){
 		"its lock expires":      func(*worker) { time.Sleep(10 * time.Second) },
 		"its connection closes": func(w *worker) { w.client.Close() },
+		"it acknowledges":       func(w *worker) { _ = w.acknowledge(inflight.Accept, 1, 1) },
+		"it closes its session": func(w *worker) {
+			w.epoch = -1
+			_ = w.acknowledge(inflight.Accept, 1, 1)
+		},
 		"it goes on": func(w *worker) {
 			w.fetch()
 			time.Sleep(time.Millisecond)

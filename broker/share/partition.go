@@ -27,7 +27,7 @@ type partition struct {
 	cancel      context.CancelCauseFunc
 	work        signal      // for run
 	loaded      atomic.Bool // window is set; for those who hold Manager.mu
-	doubted     atomic.Bool // run is to check that the stored state was not reset
+	doubted     atomic.Bool // save is to check that the stored state was not reset
 
 	seen     *replica.State // the log's role when it was looked at last; guarded by Manager.mu
 	producer *producer      // of the last dead letters; only the goroutine that writes them uses it

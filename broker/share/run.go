@@ -49,7 +49,6 @@ func (p *partition) run() {
 		}
 		expiry := p.expiry
 		p.mu.Unlock()
-		p.verify()
 		if err := p.m.save(p.ctx, p)[0]; err != nil {
 			p.pause(err, "acknowledgements of a share group can't be stored yet")
 			continue

@@ -76,7 +76,13 @@ func (p *partition) verify() {
 }
 
 // save returns when all changes so far to partitions of one group are stored, with an error for each where that failed.
+// Doubted partitions are verified first.
 func (m *Manager) save(ctx context.Context, partitions ...*partition) []error {
+	for _, p := range partitions {
+		if p.doubted.Load() && p.loaded.Load() {
+			p.verify()
+		}
+	}
 	errs, wanted := make([]error, len(partitions)), make([]uint64, len(partitions))
 	for first := true; ; first = false {
 		var writes []sharestate.Partition
