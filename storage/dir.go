@@ -8,6 +8,7 @@ import (
 	"path"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
@@ -102,6 +103,13 @@ func (d *Dir) fail(err error) {
 		case d.store.offline <- struct{}{}:
 		default:
 		}
+	}
+}
+
+// readFailed takes the directory offline if the error of a read comes from its disk, as Apache Kafka does.
+func (d *Dir) readFailed(err error) {
+	if errors.Is(err, syscall.EIO) {
+		d.fail(fmt.Errorf("read in %s: %w", d.path, storageErr(err)))
 	}
 }
 

@@ -128,7 +128,7 @@ func (e *env) nowMs() int64 { return clock.Millis(e.clocks.Broker.Now()) }
 
 func newLog(e *env, tp protocol.TopicPartition, path string, d *Dir, cfg *LogConfig) *Log {
 	l := &Log{env: e, tp: tp}
-	at := &place{Home: segment.Home{Shared: &e.Shared, Partition: path[strings.LastIndexByte(path, '/')+1:]}, dir: d}
+	at := &place{Home: segment.Home{Shared: &e.Shared, Partition: path[strings.LastIndexByte(path, '/')+1:], ReadFailed: d.readFailed}, dir: d}
 	at.SetDir(path)
 	l.at.Store(at)
 	l.setConfig(cfg)

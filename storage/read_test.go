@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"errors"
 	"math"
+	"syscall"
 	"testing"
 	"time"
 
@@ -12,6 +14,29 @@ import (
 	"github.com/dohle-io/dohle/protocol/compress"
 	"github.com/dohle-io/dohle/protocol/record"
 )
+
+func TestOnlyAnErrorOfTheDiskInAReadTakesItsDirectoryOffline(t *testing.T) {
+	for _, cause := range []error{syscall.EIO, syscall.EMFILE} {
+		for _, last := range []bool{false, true} { // the search for the batch, or its bytes
+			disk := vfs.NewFault(vfs.NewMem())
+			l := newTestStore(t, disk).open().log()
+			for range 100 {
+				mustAppend(t, l, batchOf(1, 9, 1))
+			}
+			s, err := l.Read(0, 1000, 3, true)
+			require.NoError(t, err)
+			disk.Fail(vfs.Rule{Kinds: vfs.KindRead, Nth: 1, Last: -1, Err: cause})
+			if last {
+				_, err = s.ReadAt(make([]byte, 10), 0)
+			} else {
+				_, err = l.Read(10, 1, 100, true)
+			}
+			s.Release()
+			require.ErrorIs(t, err, cause)
+			require.Equal(t, !errors.Is(cause, syscall.EIO), l.Dir().Online())
+		}
+	}
+}
 
 func TestOffsetsBeyond32Bits(t *testing.T) {
 	disk := vfs.NewMem()

@@ -26,6 +26,7 @@ type Home struct {
 	*Shared
 	Partition     string       // "topic-3", for messages
 	IndexInterval atomic.Int32 // index.interval.bytes, for indexes that are rebuilt
+	ReadFailed    func(error)  // is told when a Slice can't be read; may be nil
 	dir           atomic.Pointer[string]
 }
 

@@ -44,7 +44,14 @@ func (s Slice) Headers(visit func(h record.Batch) bool) error {
 		}
 		return more
 	})
+	s.seg.home.report(err)
 	return err
+}
+
+func (h *Home) report(err error) {
+	if err != nil && h.ReadFailed != nil {
+		h.ReadFailed(err)
+	}
 }
 
 // Part returns the batches between two byte positions of s, which it replaces. base is the offset of the first of them.
@@ -72,6 +79,7 @@ func (s Slice) ReadAt(p []byte, off int64) (int, error) {
 	if n == len(p) {
 		err = nil
 	}
+	s.seg.home.report(err)
 	if err == nil && short {
 		err = io.EOF
 	}
@@ -95,11 +103,13 @@ func (v View) Read(offset, maxBytes, end int64, wholeFirst bool) (s Slice, beyon
 	}
 	f, err := v.acquire()
 	if err != nil {
+		v.home.report(err)
 		return Slice{}, false, err
 	}
 	defer func() {
 		if s.n == 0 {
 			v.release()
+			v.home.report(err)
 		}
 	}()
 	first, err := v.find(f, offset)
