@@ -3,6 +3,7 @@ package broker_test
 import (
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,4 +89,58 @@ func TestRetentionReachesTheCopyOfAMoveThatWaitsForSpace(t *testing.T) {
 		require.EqualValues(t, 2, future.LogStartOffset())
 		require.Less(t, future.Size(), int64(700_000))
 	})
+}
+
+// The old directory of a partition can't be renamed at the end of its move. Whichever disk fails at the next starts, the old log never
+// takes the place of the new one.
+func TestAMoveOffABadDiskKeepsEveryRecord(t *testing.T) {
+	broken := func(dir string, kinds vfs.Kind, cause error) vfs.Rule {
+		return vfs.Rule{Kinds: kinds, Nth: 1, Last: -1, Err: cause, If: func(name string) bool { return strings.HasPrefix(name, dir) }}
+	}
+	readOnly := broken("/a/t-0", vfs.KindRename, syscall.EROFS)
+	for name, starts := range map[string][]vfs.Rule{
+		"full":            {broken("/a/t-0", vfs.KindRename, syscall.ENOSPC), {}},
+		"repaired":        {readOnly, {}},
+		"still read-only": {readOnly, readOnly, {}},
+		"unreadable":      {readOnly, broken("/a/t-0", vfs.KindOpen|vfs.KindList, syscall.EIO), {}},
+		"dead":            {readOnly, broken("/a", vfs.KindLock, syscall.EIO), {}},
+		"the other dead":  {readOnly, broken("/b", vfs.KindLock, syscall.EIO), {}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				disk, set, acked := vfs.NewFault(vfs.NewMem()), map[string]string{"log.dirs": "/a,/b", "metadata.log.dir": "/meta"}, ledger{}
+				n, err := start(t, memnet.New(), disk, set)
+				require.NoError(t, err)
+				id, err := n.createTopic("t", 1)
+				require.NoError(t, err)
+				write := func() bool {
+					value := time.Now().String()
+					offset, err := n.produce("t", id, 0, -1, -1, -1, []string{value})
+					if err == nil {
+						acked.add(0, offset, value)
+					}
+					return err == nil
+				}
+				require.True(t, write())
+				for i, rule := range starts {
+					_ = n.stop() // not clean with a failed directory
+					disk.Heal()
+					if i > 0 {
+						disk.Fail(rule)
+					}
+					n, err = start(t, memnet.New(), disk, set)
+					require.NoError(t, err)
+					if time.Sleep(time.Minute); i == 0 {
+						disk.Fail(rule)
+						require.NoError(t, n.b.Replicas().MoveTo(protocol.TopicPartition{Topic: "t"}, "/b"))
+						time.Sleep(time.Minute)
+					}
+					require.Equal(t, n.b.Store().Dirs()[1].Online(), write(), "start %d", i)
+				}
+				acked.reads(t, n, "t")
+				require.Empty(t, replicasBy(t, n, "/a"))
+				require.NoError(t, n.stop())
+			})
+		})
+	}
 }

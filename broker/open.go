@@ -92,8 +92,27 @@ func formatFlag(cfg *config.File) string {
 	return ""
 }
 
-// openStore opens the log directories. The cluster id is that of the metadata log's directory. Only with FormatEmpty does an
-// empty directory join that cluster: it may be where a disk should have been mounted.
+// checkDataDirs refuses a log directory that is not formatted, unless with FormatEmpty: its disk may not be mounted. It also refuses
+// one with a metadata log of this node that would not be used, as after a change of the order in log.dirs.
+func (b *Broker) checkDataDirs(node storage.MetaProperties) error {
+	const metadataLog = quorum.TopicName + "-0"
+	for _, dir := range b.cfg.LogDirs() {
+		meta, err := storage.ReadMetaProperties(b.o.FS, dir)
+		if errors.Is(err, storage.ErrNotFormatted) && !b.o.FormatEmpty {
+			return fmt.Errorf("%w. Mount its disk; if it is a new one, repeat this node's dohle format -t %s with --ignore-formatted", err, node.ClusterID)
+		}
+		if dir == b.cfg.MetadataDir() || meta.ClusterID != node.ClusterID || meta.NodeID != node.NodeID || meta == node && !meta.DirectoryID.IsZero() {
+			continue // the store refuses a directory of somebody else, and a copy
+		}
+		if _, err := b.o.FS.Stat(path.Join(dir, metadataLog)); err == nil {
+			return fmt.Errorf("%s has a metadata log, but this node would use %s: set metadata.log.dir to the one that has been in use; the other must have no %s",
+				dir, b.cfg.MetadataDir(), metadataLog)
+		}
+	}
+	return nil
+}
+
+// openStore opens the log directories. The cluster id is that of the metadata log's directory.
 func (b *Broker) openStore(codecs *compress.Codecs) error {
 	dir := b.cfg.MetadataDir()
 	meta, err := storage.ReadMetaProperties(b.o.FS, dir)
@@ -103,10 +122,8 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 	if err != nil {
 		return err
 	}
-	for _, other := range b.cfg.LogDirs() {
-		if _, err := storage.ReadMetaProperties(b.o.FS, other); errors.Is(err, storage.ErrNotFormatted) && !b.o.FormatEmpty {
-			return fmt.Errorf("%w. Mount its disk; if it is a new one, repeat this node's dohle format -t %s with --ignore-formatted", err, meta.ClusterID)
-		}
+	if err := b.checkDataDirs(meta); err != nil {
+		return err
 	}
 	if !slices.Contains(b.cfg.LogDirs(), dir) {
 		if b.metadataLock, err = b.o.FS.Lock(path.Join(dir, ".lock")); err != nil {

@@ -332,7 +332,7 @@ func (b *Broker) watchMetadataDir(ctx context.Context) error {
 const metadataDirCheck = 5 * time.Second
 
 // watchDirs takes the partitions of a log directory that went offline out of service, and reports the directory to the
-// controller at once. When no directory is left, the node fails.
+// controller at once. When no directory is left, or the metadata.version has no way to report one, the node fails.
 func (b *Broker) watchDirs(ctx context.Context) error {
 	for {
 		select {
@@ -353,6 +353,9 @@ func (b *Broker) watchDirs(ctx context.Context) error {
 		}
 		if online == 0 {
 			return fmt.Errorf("all log directories are offline: %w", last)
+		}
+		if !b.images.Image().Level().DirectoryAssignmentSupported() {
+			return fmt.Errorf("below metadata.version 3.7 other brokers take over only when this one ends: %w", last)
 		}
 	}
 }

@@ -87,6 +87,14 @@ func TestDirectoriesOfOthersAreRefused(t *testing.T) {
 			require.Contains(t, refused(t, o), "/b: not formatted: meta.properties is missing. Mount its disk")
 		}
 	})
+	t.Run("the metadata log in another directory", func(t *testing.T) {
+		mem, o := own(map[string]string{"log.dirs": "/a,/b"})
+		works(t, o)
+		o.Config = fileOf(t, mem, map[string]string{"log.dirs": "/b,/a"})
+		require.Contains(t, refused(t, o), "/a has a metadata log, but this node would use /b")
+		o.Config = fileOf(t, mem, map[string]string{"log.dirs": "/b,/a", "metadata.log.dir": "/a"})
+		works(t, o)
+	})
 	t.Run("another node", func(t *testing.T) {
 		mem, o := own(nil)
 		ready := works(t, o)

@@ -159,3 +159,19 @@ func deleteTopic(t *testing.T, n *node, name string) {
 	require.NoError(t, err)
 	require.NoError(t, kerr.ErrorForCode(resp.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode))
 }
+
+func TestBeforeDirectoriesHadIDsANodeEndsWithOneOfThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem := vfs.NewMem()
+		o := broker.Options{Config: fileOf(t, mem, map[string]string{"log.dirs": "/a,/b",
+			"listeners":                "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
+			"controller.quorum.voters": "1@127.0.0.1:9093", "controller.quorum.bootstrap.servers": ""}), FS: mem, Net: memnet.New()}
+		require.NoError(t, controller.Format(controller.FormatOptions{FS: mem, Rand: rand.New(rand.NewPCG(1, 2)), Clock: clock.Machine,
+			Config: o.Config, ClusterID: "c", ReleaseVersion: "3.6"}))
+		n, err := startWith(t, o)
+		require.NoError(t, err)
+		require.NoError(t, mem.Rename("/b", "/gone"))
+		time.Sleep(time.Minute)
+		require.ErrorContains(t, n.b.Err(), "below metadata.version 3.7")
+	})
+}

@@ -80,7 +80,8 @@ func (s *State) registration(req *kmsg.BrokerRegistrationRequest) (*metadata.Reg
 		r.Fenced, r.InControlledShutdown, r.BrokerEpoch = old.Fenced, old.InControlledShutdown, old.Epoch
 		return r, nil, nil
 	}
-	clean := req.Version >= 3 && old != nil && old.Epoch == req.PreviousBrokerEpoch
+	dropped := func(dir protocol.UUID) bool { return !slices.Contains(req.LogDirs, [16]byte(dir)) } // and its records with it
+	clean := req.Version >= 3 && old != nil && old.Epoch == req.PreviousBrokerEpoch && !slices.ContainsFunc(old.LogDirs, dropped)
 	return r, s.cleanUpPredecessor(req.BrokerID, clean), nil
 }
 

@@ -16,13 +16,13 @@ import (
 //
 //	cluster [elr=off]                     a new controller on an empty log
 //	wait ms=N                             advance the time
-//	register id=N incarnation=N conn=N [previous=N]
+//	register id=N incarnation=N conn=N [previous=N] [disk=N]
 //	beat id=N [fence] [stop] [behind] [epoch=N] [conn=N] [offline]
 //	closed conn=N                         the connection is closed
 //	expire                                handle expired sessions
 //	failover                              another controller becomes active
 //	topic name=X partitions=N factor=N
-//	assigned name=X replicas=1,2,3        a topic with one partition
+//	assigned name=X replicas=1/2/3        a topic with one partition
 //	isr topic=X leader=N isr=1,2          AlterPartition by the leader
 //	min topic=X value=N
 //	unclean topic=X                       unclean.leader.election.enable=true
@@ -74,6 +74,9 @@ func (c *cluster) script(t *testing.T, d *datadriven.TestData) string {
 		id := int32(num("id", 0))
 		r := registration(id, num("incarnation", int(id)))
 		r.PreviousBrokerEpoch = int64(num("previous", -1))
+		if d.HasArg("disk") {
+			r.LogDirs = [][16]byte{uid(num("disk", 0))}
+		}
 		resp := c.do(RegisterBroker(&c.state, Call{Connection: uint64(num("conn", 0))}, r)).(*kmsg.BrokerRegistrationResponse)
 		out = fmt.Sprintf("%s epoch=%d\n", code(resp.ErrorCode), resp.BrokerEpoch)
 	case "beat":

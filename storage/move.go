@@ -326,11 +326,15 @@ func (s *Store) exchange(l, f *Log) (*Dir, error) {
 	s.randMu.Lock()
 	name := old.dir.path + "/" + renamedDirName(l.tp, s.rand, deleteDirSuffix)
 	s.randMu.Unlock()
-	if err := WaitForSpace(s.clocks.Real, l.stopping, func() error { return retireDir(s.o.FS, old.Dir(), name) }); err != nil {
-		old.dir.fail(fmt.Errorf("move %s out of %s: %w", l.tp, old.dir.path, storageErr(err)))
-		return old.dir, nil // the log has everything it needs in its new directory
+	err := retireDir(s.o.FS, old.Dir(), name)
+	if err == nil {
+		s.removeDirLater(name, old.dir, l.cfg.Load().FileDeleteDelayMs)
+	} else if vfs.NoSpace(err) {
+		err = old.dir.removeInPlace(old.Dir())
 	}
-	s.removeDirLater(name, old.dir, l.cfg.Load().FileDeleteDelayMs)
+	if err != nil { // the log has everything it needs in its new directory
+		old.dir.fail(fmt.Errorf("move %s out of %s: %w", l.tp, old.dir.path, storageErr(err)))
+	}
 	return old.dir, nil
 }
 
@@ -361,32 +365,35 @@ func (l *Log) dropSuffix() error {
 }
 
 // RecoverMove decides at the start what becomes of a partition with a future log. assigned is the directory in which the
-// controller has the replica, zero if the metadata.version has no directories. If the future log has taken over already, it
+// controller has the replica. If the future log has taken over already, it
 // becomes the partition's log. Otherwise nothing happens: the move goes on if the log is there.
 func (s *Store) RecoverMove(tp protocol.TopicPartition, assigned protocol.UUID) error {
 	f, ok := s.Future(tp)
-	if !ok || f.Err() != nil {
+	if !ok || f.Err() != nil || f.Dir().ID() != assigned {
 		return nil
 	}
-	here := f.Dir().ID() == assigned
-	l, current := s.Log(tp)
-	switch {
-	case current && !(here && f.supersedes(l)):
-		return nil
-	case current:
-		if err := s.removeFrom(s.logs, tp, deleteDirSuffix); err != nil {
-			return err
+	if l, ok := s.Log(tp); ok {
+		if l.Dir().Online() && !f.supersedes(l) {
+			return nil
 		}
-		if err := s.o.FS.SyncDir(l.Dir().path); err != nil {
-			return l.fail("remove the old copy of", err)
+		suffix := deleteDirSuffix
+		if l.view.Load().commonEnd(f.view.Load()) < l.LogEndOffset() { // the copy has taken over before it had everything
+			suffix = strayDirSuffix
 		}
-	case !here && (!assigned.IsZero() || !s.AllOnline()): // the log has vanished, or may be in the directory that is offline
-		return nil
+		err := s.removeFrom(s.logs, tp, suffix)
+		if err == nil {
+			err = s.o.FS.SyncDir(l.Dir().path)
+		}
+		if err != nil {
+			_ = l.fail("remove the old copy of", err)
+		}
 	}
 	f.files.Lock()
 	defer f.files.Unlock()
-	if err := f.dropSuffix(); err != nil {
-		return err
+	if s.AllOnline() { // otherwise the old log may come back, and the next start must tell the two apart
+		if err := f.dropSuffix(); err != nil {
+			return err
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"path"
+	"slices"
 	"time"
 
 	"github.com/dohle-io/dohle/internal/clock"
@@ -104,21 +105,23 @@ func retireDir(fsys vfs.FS, dir, name string) error {
 	return vfs.MoveDir(fsys, dir, name)
 }
 
-// removeInPlace removes the directory of a deleted log at once, because there is no space for another name. The oldest segment goes first
-// and partition.metadata last, so that a crash leaves a shorter log whose topic is known.
-func (l *Log) removeInPlace() error {
-	l.Dir().forget(l.tp)
-	err := removeFilesIn(l.fs(), l.Path())
-	if err == nil {
-		err = unlessNoSpace(l.Dir().forgetDeleted())
+// removeInPlace removes the directory of a forgotten log at once, because there is no space for another name. The newest segment goes
+// first and partition.metadata last, so that a crash leaves a shorter log whose topic is known.
+func (d *Dir) removeInPlace(dir string) error {
+	fsys := d.store.o.FS
+	files, err := fsys.ReadDir(dir)
+	for _, f := range slices.Backward(files) {
+		if err == nil && f.Name() != partitionMetaName {
+			err = fsys.RemoveAll(path.Join(dir, f.Name()))
+		}
 	}
 	if err == nil {
-		err = l.fs().RemoveAll(l.Path())
+		err = unlessNoSpace(d.forgetDeleted())
 	}
 	if err != nil {
-		return l.fail("delete", err)
+		return err
 	}
-	return nil
+	return fsys.RemoveAll(dir)
 }
 
 // unlessNoSpace returns nil if a write that the flusher repeats has found no space, and any other error as it is.

@@ -100,10 +100,11 @@ type Store struct {
 
 	reconfigured chan struct{} // for the cleaner
 
-	mu      sync.RWMutex
-	logs    map[protocol.TopicPartition]*Log
-	futures map[protocol.TopicPartition]*Log // new copies of partitions that move between directories (move.go)
-	configs map[LogConfig]*LogConfig
+	mu        sync.RWMutex
+	logs      map[protocol.TopicPartition]*Log
+	futures   map[protocol.TopicPartition]*Log // new copies of partitions that move between directories (move.go)
+	namesakes map[protocol.TopicPartition]*Log // second logs of a name, with another topic id, until SetAsideNamesakes
+	configs   map[LogConfig]*LogConfig
 
 	many    int        // from this number of logs on, they are flushed together
 	flushMu sync.Mutex // held through a flush of many logs; taken before the logs' locks
@@ -295,6 +296,20 @@ func (s *Store) Delete(tp protocol.TopicPartition) error { return s.remove(tp, d
 // name it returns an error, and can be called again.
 func (s *Store) SetAside(tp protocol.TopicPartition) error { return s.remove(tp, strayDirSuffix) }
 
+// SetAsideNamesakes keeps one of every two logs with the same name, the one whose topic id is current, and sets the other one aside. Open
+// finds two if a topic was deleted and created again while a directory was offline.
+func (s *Store) SetAsideNamesakes(current func(topicID protocol.UUID) bool) (err error) {
+	for tp, l := range s.sorted(s.namesakes) {
+		s.mu.Lock()
+		if other := s.logs[tp]; other != nil && current(l.TopicID()) {
+			s.logs[tp], s.namesakes[tp] = l, other
+		}
+		s.mu.Unlock()
+		err = errors.Join(err, s.removeFrom(s.namesakes, tp, strayDirSuffix))
+	}
+	return err
+}
+
 func (s *Store) remove(tp protocol.TopicPartition, suffix string) error {
 	return errors.Join(s.removeFrom(s.futures, tp, suffix), s.removeFrom(s.logs, tp, suffix))
 }
@@ -341,7 +356,11 @@ func (s *Store) removeFrom(list map[protocol.TopicPartition]*Log, tp protocol.To
 	// knows whose files are left.
 	switch err := retireDir(s.o.FS, l.home().Dir(), name); {
 	case vfs.NoSpace(err) && suffix == deleteDirSuffix:
-		return l.removeInPlace()
+		l.Dir().forget(tp)
+		if err := l.Dir().removeInPlace(l.Path()); err != nil {
+			return l.fail("delete", err)
+		}
+		return nil
 	case vfs.NoSpace(err): // it stays listed, closed, so that no other log takes its directory
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -430,6 +449,10 @@ func (s *Store) Close() error {
 	bad := map[*Dir]bool{}
 	var errs []error
 	var changed []*Log
+	for _, l := range s.sorted(s.namesakes) {
+		bad[l.Dir()] = true
+		l.closeFiles(errClosed)
+	}
 	for _, l := range s.AllAndFutures() {
 		if _, damaged := asCorrupt(l.Err()); damaged {
 			bad[l.Dir()] = true // the next start must read it again

@@ -23,7 +23,7 @@ func Open(o Options) (_ *Store, err error) {
 	o.defaults()
 	s := &Store{o: o, offline: make(chan struct{}, 1), kick: make(chan struct{}, 1), reconfigured: make(chan struct{}, 1), due: make(chan struct{}, 1), epoch: -1, many: manyLogs,
 		logs: map[protocol.TopicPartition]*Log{}, futures: map[protocol.TopicPartition]*Log{}, configs: map[LogConfig]*LogConfig{},
-		cleaning: map[*Log]bool{}, uncleanable: map[*Log]error{}}
+		namesakes: map[protocol.TopicPartition]*Log{}, cleaning: map[*Log]bool{}, uncleanable: map[*Log]error{}}
 	s.cleanEnded = sync.NewCond(&s.cleanMu)
 	s.store, s.rand, s.stopping = s, o.Rand, o.Stopping
 	s.expirationMs = func() int64 { return o.ProducerExpiration().Milliseconds() }
@@ -61,10 +61,19 @@ func Open(o Options) (_ *Store, err error) {
 	if !slices.ContainsFunc(s.dirs, (*Dir).Online) {
 		return nil, fmt.Errorf("none of the log directories can be read: %w", s.dirs[0].Err())
 	}
+	for tp, l := range s.namesakes {
+		if other := s.logs[tp]; l.TopicID() == other.TopicID() || l.TopicID().IsZero() || other.TopicID().IsZero() {
+			return nil, errTwice(other, l)
+		}
+	}
 	if slices.Min(epochs) == slices.Max(epochs) {
 		s.epoch = epochs[0]
 	}
 	return s, nil
+}
+
+func errTwice(a, b *Log) error {
+	return fmt.Errorf("partition %s is in %s and in %s: move the older one out of its log directory", a.tp, a.Path(), b.Path())
 }
 
 // failedBy takes d offline if err comes from the operating system. Other errors are for the operator: the directory is in
@@ -214,9 +223,11 @@ func (s *Store) loadDir(d *Dir) (epoch int64, err error) {
 			l, list := s.newLog(tp, s.o.DefaultConfig(tp.Topic), d), s.logs
 			if kind == dirFuture {
 				l, list = s.newFuture(tp, l.cfg.Load(), d, e.Name()), s.futures
+			} else if list[tp] != nil {
+				list = s.namesakes
 			}
 			if other := list[tp]; other != nil {
-				return -1, fmt.Errorf("partition %s is in %s and in %s", tp, other.Path(), path.Join(d.path, e.Name()))
+				return -1, errTwice(other, l)
 			}
 			list[tp] = l
 			d.hosted++

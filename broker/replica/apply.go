@@ -27,6 +27,9 @@ func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 	if brokerChanged {
 		v.Config = config.BrokerView(m.o.Config, img.Configs.Broker(""), img.Configs.Broker(strconv.Itoa(int(m.o.NodeID))))
 	}
+	if err := m.o.Store.SetAsideNamesakes(func(id protocol.UUID) bool { return img.Topics.ByID(id) != nil }); err != nil {
+		m.o.Log.Error().Err(err).Msg("can't set the replica of an older topic aside")
+	}
 	changes := delta.Topics().Changes()
 	byID, byName := v.byID.Edit(), v.byName.Edit()
 	for _, c := range changes { // deleted topics come first
@@ -165,6 +168,11 @@ func (m *Manager) open(v *View, t *Topic, i int32, reg *metadata.Partition, cfg 
 			return unavailablePartition(tp, t.ID, m.env, kerr.KafkaStorageError)
 		}
 		ok = false
+	}
+	if assigned, _ := reg.Directory(m.o.NodeID); ok && assigned != log.Dir().ID() && m.mayBeOffline(assigned) {
+		m.o.Log.Error().Stringer("partition", tp).Str("old_copy", log.Path()).
+			Msg("this replica has moved to a log directory that is offline: repair that one, or take it out of log.dirs to go on with the old copy")
+		return unavailablePartition(tp, t.ID, m.env, kerr.KafkaStorageError)
 	}
 	if ok {
 		log.SetConfig(cfg.log)

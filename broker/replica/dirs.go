@@ -32,9 +32,17 @@ func (m *Manager) placed(v *View, tp protocol.TopicPartition, reg *metadata.Part
 			offline = offline || !d.Online()
 		}
 		vanished = true
+	} else if id == metadata.DirectoryMigrating { // the controller does not know where it was
+		offline = !m.o.Store.AllOnline()
 	}
 	dir = m.o.Store.Emptiest(func(d *storage.Dir) bool { return !Cordoned(v.Config, d) })
 	return dir, vanished, offline || dir == nil
+}
+
+// mayBeOffline reports whether an id may be that of a log directory that is offline. The id of one that can't be read is not known.
+func (m *Manager) mayBeOffline(id protocol.UUID) bool {
+	online := func(d *storage.Dir) bool { return d.Online() && d.ID() == id }
+	return !metadata.ReservedDirectory(id) && !m.o.Store.AllOnline() && !slices.ContainsFunc(m.o.Store.Dirs(), online)
 }
 
 // AssignedDir returns the log directory that the controller is told for a replica: the one that it is in, or, as soon as

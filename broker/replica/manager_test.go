@@ -61,6 +61,15 @@ func newRig(t testing.TB, fs vfs.FS) *rig { return newRigOn(t, fs, "/d0", "/d1")
 func newRigOn(t testing.TB, fs vfs.FS, dirs ...string) *rig { return newRigAs(t, 1, fs, dirs...) }
 
 func newRigAs(t testing.TB, id int32, fs vfs.FS, dirs ...string) *rig {
+	r := openRig(t, id, fs, dirs...)
+	for id := int32(1); id <= 3; id++ {
+		r.apply(&metadata.RegisterBrokerRecord{BrokerId: id, BrokerEpoch: int64(id) * 100})
+	}
+	return r
+}
+
+// openRig returns a rig that has had no image yet.
+func openRig(t testing.TB, id int32, fs vfs.FS, dirs ...string) *rig {
 	file, err := config.NewStatic(map[string]string{"node.id": fmt.Sprint(id), "process.roles": "broker", "controller.listener.names": "CONTROLLER",
 		"controller.quorum.bootstrap.servers": "localhost:1", "listeners": "PLAINTEXT://localhost:9092", "log.dirs": strings.Join(dirs, ",")})
 	require.NoError(t, err)
@@ -72,9 +81,6 @@ func newRigAs(t testing.TB, id int32, fs vfs.FS, dirs ...string) *rig {
 	r.store, err = storage.Open(storage.Options{FS: fs, Clocks: clock.System(), Log: zerolog.Nop(), Codecs: compress.NewCodecs(), Dirs: dirs, NodeID: id, Rand: rand.New(rand.NewPCG(1, 2))})
 	require.NoError(t, err)
 	r.m = NewManager(Options{NodeID: id, Store: r.store, Clocks: clock.System(), Log: zerolog.Nop(), Config: file, Alter: r.alter})
-	for id := int32(1); id <= 3; id++ {
-		r.apply(&metadata.RegisterBrokerRecord{BrokerId: id, BrokerEpoch: int64(id) * 100})
-	}
 	return r
 }
 
@@ -289,6 +295,50 @@ func TestAssignedDirectoryIsUsed(t *testing.T) {
 	require.NoError(t, err)
 	require.NotNil(t, p.Log())
 	require.Equal(t, RoleFollower, p.State().Role)
+}
+
+func TestAVanishedReplicaBeginsEmptyOnlyWhereItCannotBeElected(t *testing.T) {
+	for _, c := range []struct {
+		state  metadata.PartitionRecord
+		begins bool
+	}{
+		{metadata.PartitionRecord{Leader: 2, Isr: []int32{2}}, true},
+		{metadata.PartitionRecord{Leader: 2, Isr: []int32{1, 2}}, false},
+		{metadata.PartitionRecord{Leader: 2, Isr: []int32{2}, EligibleLeaderReplicas: []int32{1}}, false},
+		{metadata.PartitionRecord{Leader: -1, EligibleLeaderReplicas: []int32{2}, LastKnownElr: []int32{1}}, false}, // 2 may have crashed too
+		{metadata.PartitionRecord{Leader: -1, LastKnownElr: []int32{2}}, false},                                     // an unclean election would choose 1
+	} {
+		r := newRig(t, vfs.NewMem())
+		c.state.TopicId, c.state.Replicas, c.state.Directories = idOf("a"), []int32{1, 2}, []protocol.UUID{{0xdd}, {0xee}}
+		r.apply(&metadata.TopicRecord{Name: "a", TopicId: idOf("a")}, &c.state)
+		_, begun := r.store.Log(protocol.TopicPartition{Topic: "a"})
+		require.Equal(t, c.begins, begun, "%+v", c.state)
+	}
+}
+
+// A topic was created again while the directory of its first replica was away.
+func TestOfTwoLogsWithOneNameTheCurrentOneIsServed(t *testing.T) {
+	ids := []protocol.UUID{idOf("first"), idOf("second")}
+	for current, dir := range []string{"/d0", "/d1"} {
+		disk := vfs.NewMem()
+		for i, only := range []string{"/d0", "/d1"} {
+			r := newRigOn(t, disk, only)
+			r.apply(topicOf("a", ids[i], metadata.DirectoryUnassigned, 1)...)
+			p, err := r.m.ByID(ids[i], 0)
+			require.NoError(t, err)
+			_, err = r.append(p, AcksAll)
+			require.NoError(t, err)
+			require.NoError(t, r.store.Close())
+		}
+		r := openRig(t, 1, disk, "/d0", "/d1")
+		r.apply(topicOf("a", ids[current], dirIDs[current], 1)...)
+		p, err := r.m.ByID(ids[current], 0)
+		require.NoError(t, err)
+		require.Equal(t, dir+"/a-0", p.Log().Path())
+		require.EqualValues(t, 1, p.Log().LogEndOffset())
+		_, err = disk.Stat(fmt.Sprintf("/d%d/a-0", 1-current))
+		require.Error(t, err, "the other one is set aside")
+	}
 }
 
 func TestConfigChangesReachTheLog(t *testing.T) {

@@ -93,7 +93,7 @@ func (m *Manager) recoverMove(tp protocol.TopicPartition, topicID protocol.UUID,
 			return m.o.Store.CancelMove(tp)
 		}
 		return fmt.Errorf("%s has an incomplete copy in %s, and its log has vanished or is in a directory that is offline; "+
-			"restore that directory or let another replica lead, and start this broker again: %w", tp, future.Dir().Path(), kerr.KafkaStorageError)
+			"restore that directory, let another replica lead, or rename the copy to go on with what it has, and start this broker again: %w", tp, future.Dir().Path(), kerr.KafkaStorageError)
 	}
 	notify(m.moves.wake)
 	return nil

@@ -123,7 +123,7 @@ func TestACopyThatFallsBehindAgainDoesNotCountAsTheReplica(t *testing.T) {
 
 // A replica is half copied from /d1 to /d0 when its broker stops, and the next start has only /d0.
 func TestAnIncompleteCopyNeverBecomesTheReplica(t *testing.T) {
-	for _, assigned := range []protocol.UUID{dirIDs[1], metadata.DirectoryLost, metadata.DirectoryUnassigned} {
+	for _, assigned := range []protocol.UUID{dirIDs[1], metadata.DirectoryLost, metadata.DirectoryUnassigned, metadata.DirectoryMigrating} {
 		for _, inSync := range []int32{1, 2} {
 			disk := vfs.NewMem()
 			r := newRig(t, disk)
