@@ -96,6 +96,12 @@ func TestDamageBelowTheRecoveryPointIsNotTruncated(t *testing.T) {
 		require.NoError(t, n.store.Close())
 		require.Equal(t, before, list(t, d, "/data/t-0"))
 		require.NotContains(t, list(t, d, "/data"), cleanShutdownName)
+
+		l, _ = n.open().store.Log(tp0)
+		require.ErrorAs(t, l.Err(), &damage, "also at the next start")
+		require.NoError(t, n.store.Close())
+		require.NoError(t, d.Remove("/data/"+recoveryPointName))
+		require.EqualValues(t, 15, n.open().log().LogEndOffset(), "an operator has accepted the loss")
 	}
 }
 

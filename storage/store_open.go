@@ -238,7 +238,7 @@ func (s *Store) loadDir(d *Dir) (epoch int64, err error) {
 		l := logs[i]
 		state := loadState{recoveryPoint: points[l.tp], logStart: starts[l.tp], highWatermark: marks[l.tp], clean: clean, holes: holes}
 		if err := l.load(state); err != nil {
-			l.markDamaged(err)
+			l.markDamaged(err, state)
 		}
 	})
 	for _, l := range logs {
@@ -265,11 +265,15 @@ func (s *Store) loadDir(d *Dir) (epoch int64, err error) {
 	return epoch, nil
 }
 
-// markDamaged makes a log that could not be loaded refuse every call. Its files stay as they are.
-func (l *Log) markDamaged(err error) {
+// markDamaged makes a log that could not be loaded refuse every call. Its files stay as they are, and so do its offsets in the
+// checkpoints: without them the next start would take the damage for a torn end, and truncate the log.
+func (l *Log) markDamaged(err error, was loadState) {
 	err = fmt.Errorf("%s: %w", l.tp, storageErr(err))
 	l.failed.Store(&err)
 	l.startEmpty(0)
+	l.recoveryPoint.Store(was.recoveryPoint)
+	l.change(func(v *view) { v.start, v.highWatermark = was.logStart, was.highWatermark })
 	l.Logger.Error().Err(err).Str("partition", l.home().Partition).Str("dir", l.Dir().path).
-		Msg("the log is damaged and refuses every request; its files are left as they are")
+		Msg("the log is damaged and refuses every request; its files are left as they are. With the broker stopped, move its directory away " +
+			"to have it copied from the leader, or remove " + recoveryPointName + " to lose the records from the damage on")
 }
