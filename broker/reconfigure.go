@@ -80,7 +80,7 @@ func (b *Broker) layers(img *metadata.Image) config.Layers {
 }
 
 // protectAnew gives the listeners of clients the keys of TLS and SASL that were changed before this start: they were bound before the
-// metadata was read. As in Apache Kafka, keys with a listener's prefix don't count.
+// metadata was read. As in Apache Kafka, of the keys with a listener's prefix only those of its stores count.
 // Only the first call does something. It comes before any client is accepted, and before any broker is asked.
 func (b *Broker) protectAnew(img *metadata.Image) {
 	if b.bound.unused == nil {
@@ -89,7 +89,9 @@ func (b *Broker) protectAnew(img *metadata.Image) {
 	unused, cfg := b.bound.unused, b.layers(img)
 	b.bound.unused = nil
 	cfg.Broker = maps.Clone(cfg.Broker)
-	maps.DeleteFunc(cfg.Broker, func(key, _ string) bool { return !strings.HasPrefix(key, "ssl.") && !strings.HasPrefix(key, "sasl.") })
+	maps.DeleteFunc(cfg.Broker, func(key, _ string) bool {
+		return !strings.HasPrefix(key, "ssl.") && !strings.HasPrefix(key, "sasl.") && !config.NamesStore(key)
+	})
 	if len(cfg.Broker) == 0 {
 		return
 	}

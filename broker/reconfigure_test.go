@@ -89,6 +89,41 @@ func TestAListenerWithTLSOpensAndClosesAtRunTime(t *testing.T) {
 	})
 }
 
+// The steps of the change could not be made at once, so the start must not treat their result as a change.
+func TestAnAuthorityThatWasChangedAtRunTimeCountsAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key, chain, trust = "listener.name.ssl.ssl.keystore.key", "listener.name.ssl.ssl.keystore.certificate.chain", "listener.name.ssl.ssl.truststore.certificates"
+		var keys, chains, roots [2]string
+		for i := range roots {
+			authority, err := transport.NewAuthority(time.Now())
+			require.NoError(t, err)
+			keys[i], chains[i], err = authority.Issue("node")
+			require.NoError(t, err)
+			roots[i] = authority.Certificate()
+		}
+		net, disk, set := memnet.New(), vfs.NewMem(), map[string]string{"inter.broker.listener.name": "SSL",
+			"listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,SSL://127.0.0.1:9094", "controller.quorum.bootstrap.servers": "127.0.0.1:9093",
+			"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL", "ssl.keystore.type": "PEM", "ssl.truststore.type": "PEM",
+			key: keys[0], chain: chains[0], trust: roots[0]}
+		n, err := start(t, net, disk, set)
+		require.NoError(t, err)
+		for _, step := range [][]string{{trust, roots[0] + roots[1]}, {key, keys[1], chain, chains[1]}, {trust, roots[1]}} {
+			require.NoError(t, n.alterBrokerAt("127.0.0.1:9092", step...))
+			synctest.Wait()
+		}
+		require.NoError(t, n.stop())
+		_, err = start(t, net, disk, set)
+		require.NoError(t, err)
+		nc, err := net.Dial(t.Context(), "tcp", "127.0.0.1:9094")
+		require.NoError(t, err)
+		pool := x509.NewCertPool()
+		pool.AppendCertsFromPEM([]byte(roots[1]))
+		client := tls.Client(nc, &tls.Config{RootCAs: pool, ServerName: "localhost"})
+		defer client.Close()
+		require.NoError(t, client.HandshakeContext(t.Context()))
+	})
+}
+
 // The mechanisms of listeners and the broker's own login change with the next start. If the new ones can't be used, those of the file stay.
 func TestLoginsThatWereChangedCountFromTheNextStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -184,6 +184,9 @@ func concernsListeners(key string) bool {
 	return slices.Contains(listenerLimits, key) || row != nil && row.Mode == PerBroker && key != CordonedLogDirs.Name()
 }
 
+// NamesStore reports whether a key, with or without a listener's prefix, is about a key store or a trust store.
+func NamesStore(key string) bool { return slices.Contains(listenerOnly, baseName(key)) }
+
 // ReadsOnce reports whether a key is this listener's own, and is only read when it opens.
 func (l Listener) ReadsOnce(key string) bool {
 	base, own := strings.CutPrefix(key, "listener.name."+strings.ToLower(l.Name)+".")
