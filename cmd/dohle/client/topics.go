@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -103,9 +104,10 @@ func (c describeTopics) Run(term Terminal) error {
 			return err
 		}
 	}
-	_, first, last, err := position{offset: end}.find(term.Ctx, adm, c.Topics...)
-	if err != nil {
-		return err
+	first, errFirst := adm.ListStartOffsets(term.Ctx, c.Topics...)
+	last, errLast := adm.ListEndOffsets(term.Ctx, c.Topics...)
+	if err := cmp.Or(errFirst, errLast, first.Error(), last.Error()); err != nil {
+		fmt.Fprintln(term.Err, "dohle: offsets of -1 are not known, as in a partition without a leader:", err)
 	}
 	configs, err := adm.DescribeTopicConfigs(term.Ctx, c.Topics...)
 	if err != nil {
@@ -125,9 +127,13 @@ func (c describeTopics) Run(term Terminal) error {
 			}
 		}
 		for _, p := range d.Partitions.Sorted() {
-			start, _ := first.Lookup(t.Name, p.Partition)
-			stop, _ := last.Lookup(t.Name, p.Partition)
-			t.Detail = append(t.Detail, partition{p.Partition, p.Leader, p.Replicas, p.ISR, start.Offset, stop.Offset})
+			offset := func(all kadm.ListedOffsets) int64 {
+				if o, ok := all.Lookup(t.Name, p.Partition); ok && o.Err == nil {
+					return o.Offset
+				}
+				return -1
+			}
+			t.Detail = append(t.Detail, partition{p.Partition, p.Leader, p.Replicas, p.ISR, offset(first), offset(last)})
 		}
 		list = append(list, t)
 	}
