@@ -58,14 +58,15 @@ func (b *Broker) Uncreated(topic string) (why, help string) { return b.dispatche
 // stalledAfter is far longer than a working disk needs for the largest change of the metadata.
 const stalledAfter = time.Minute
 
-// Stalled returns an error while one change of the metadata takes too long to apply. The node learns of no later change meanwhile.
+// Stalled returns an error while one change of the metadata takes too long to write or apply. The node learns of no later change meanwhile.
 func (b *Broker) Stalled() error {
-	since := b.publishing.Load()
-	if since == nil || b.o.Clocks.Real.Now().Sub(*since) < stalledAfter {
-		return nil
+	for _, since := range []*time.Time{b.publishing.Load(), b.quorum.WritingSince()} {
+		if since != nil && b.o.Clocks.Real.Now().Sub(*since) >= stalledAfter {
+			return fmt.Errorf("this node has been applying one change of the metadata since %s: a log directory or a file of a listener does not answer",
+				since.Format(time.RFC3339))
+		}
 	}
-	return fmt.Errorf("this node has been applying one change of the metadata since %s: a log directory or a file of a listener does not answer",
-		since.Format(time.RFC3339))
+	return nil
 }
 
 // EndOffsets returns the high watermarks of partitions. Those without a replica here that is in sync are asked of their leaders; what

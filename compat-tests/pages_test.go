@@ -28,7 +28,7 @@ func TestTheSecurityPageWorks(t *testing.T) {
 
 // The nodes' ports on the page are 21092, 22092, 23092, and so on: 2, the node's number, and the last three digits.
 func TestTheOperationsPageWorks(t *testing.T) {
-	page := readPage(t, "operations.md", "\nImport [grafana")
+	page := readPage(t, "operations.md", "\n## When a disk fills")
 	if !long { // Prometheus is not installed everywhere
 		page, _, _ = strings.Cut(page, "\n`prometheus.yml`")
 	}

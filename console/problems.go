@@ -159,7 +159,7 @@ func (s *situation) fullDisks() (list []problem) {
 		switch {
 		case d.Failed:
 			list = append(list, problem{What: fmt.Sprintf("Log directory %s of broker %d has failed. The broker does not use it.", d.Path, d.Broker),
-				Do: "Repair the disk, or replace it and run dohle format with --ignore-formatted, then start the broker again."})
+				Do: "Repair the disk, or replace and format it as docs/operations.md says, then start the broker again."})
 		case d.Full:
 			list = append(list, problem{What: fmt.Sprintf("The disk of log directory %s of broker %d is full: producers are refused there, and offsets and groups too once no byte or inode is left.", d.Path, d.Broker),
 				Do: "Delete topics, lower retention.ms or retention.bytes of large ones, or enlarge the disk. Producers go on by themselves then. " +

@@ -164,5 +164,13 @@ func TestANodeThatHangsInAChangeOfTheMetadataIsNotReady(t *testing.T) {
 		require.ErrorContains(t, e.obstacle(), "has been applying one change of the metadata since")
 		time.Sleep(time.Minute)
 		require.NoError(t, e.obstacle())
+
+		told := make(chan error, 1)
+		disk.Fail(vfs.Rule{Kinds: vfs.KindSync, Pattern: "*.log", Nth: 1, Wait: func() {
+			time.Sleep(time.Minute)
+			told <- e.obstacle()
+		}})
+		_, _ = b.AskController(t.Context(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{change}})
+		require.ErrorContains(t, <-told, "has been applying one change", "the metadata log hangs")
 	})
 }

@@ -108,7 +108,7 @@ func (d *Dir) fail(err error) {
 
 // readFailed takes the directory offline if the error of a read comes from its disk, as Apache Kafka does.
 func (d *Dir) readFailed(err error) {
-	if errors.Is(err, syscall.EIO) {
+	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ESTALE) || errors.Is(err, syscall.EBADMSG) {
 		d.fail(fmt.Errorf("read in %s: %w", d.path, storageErr(err)))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,7 +30,8 @@ type Node struct {
 	shown   atomic.Pointer[view]
 	members atomic.Pointer[membership]
 
-	leaderless, diskFull atomic.Bool // see Trouble
+	leaderless, diskFull atomic.Bool               // see Trouble
+	writing              atomic.Pointer[time.Time] // see WritingSince
 
 	begun      atomic.Bool
 	snapshotMu sync.Mutex // one WriteSnapshot at a time

@@ -43,6 +43,9 @@ func Consequence(trouble error) string {
 // WaitsForSpace reports whether a write to the metadata log waits for space on its disk.
 func (n *Node) WaitsForSpace() bool { return n.diskFull.Load() }
 
+// WritingSince returns when the present write to the metadata log began; nil if there is none.
+func (n *Node) WritingSince() *time.Time { return n.writing.Load() }
+
 // inContact reports whether this node leads a majority, or gets answers from a leader.
 func (c *Core) inContact() bool {
 	switch r := c.role.(type) {
@@ -83,6 +86,8 @@ func (l *loop) watchContact() {
 // answers nothing meanwhile; to the others it is a node with a very slow disk.
 func (l *loop) write(w Write) error {
 	err := storage.WaitForSpace(l.o.Clocks.Real, l.o.Stopping, func() error {
+		l.writing.Store(new(l.o.Clocks.Real.Now()))
+		defer l.writing.Store(nil)
 		err := l.disk.apply(w)
 		if vfs.NoSpace(err) && !l.diskFull.Swap(true) {
 			l.o.Log.Error().Err(err).Msgf("%v. %s", errDiskFull, Consequence(errDiskFull))
