@@ -1,7 +1,9 @@
 package broker_test
 
 import (
+	"errors"
 	"math/rand/v2"
+	"os"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -141,6 +143,41 @@ func TestANodeEndsWhenTheDirectoryOfItsMetadataVanishes(t *testing.T) {
 			require.NoError(t, disk.Rename("/meta", "/gone"))
 			time.Sleep(6 * time.Second)
 			require.ErrorContains(t, n.b.Err(), "/meta", set)
+		})
+	}
+}
+
+// After a clean stop the end of a log is checked only when it is needed.
+func TestALogThatIsFoundDamagedLosesItsLeadership(t *testing.T) {
+	for _, moved := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			disk, set := vfs.NewMem(), map[string]string{"log.dirs": "/a,/b"}
+			n, err := start(t, memnet.New(), disk, set)
+			require.NoError(t, err)
+			id, err := n.createTopic("t", 1)
+			require.NoError(t, err)
+			for range 2 {
+				_, err = n.produce("t", id, 0, -1, -1, -1, []string{"x"})
+				require.NoError(t, err)
+			}
+			require.NoError(t, n.stop())
+			file, err := disk.OpenFile("/a/t-0/00000000000000000000.log", os.O_RDWR, 0)
+			require.NoError(t, err)
+			size, _ := file.Size()
+			require.NoError(t, errors.Join(file.Truncate(size/2), file.Close()))
+
+			n, err = start(t, memnet.New(), disk, set)
+			require.NoError(t, err)
+			time.Sleep(time.Second)
+			require.EqualValues(t, 1, n.b.Image().Topics.ByID(id).Partition(0).Leader)
+			if moved {
+				err = n.b.Replicas().MoveTo(protocol.TopicPartition{Topic: "t"}, "/b")
+			} else {
+				_, err = n.produce("t", id, 0, -1, -1, -1, []string{"x"})
+			}
+			require.ErrorIs(t, err, kerr.KafkaStorageError)
+			time.Sleep(time.Second)
+			require.EqualValues(t, -1, n.b.Image().Topics.ByID(id).Partition(0).Leader)
 		})
 	}
 }

@@ -354,7 +354,7 @@ func (b *Broker) watchDirs(ctx context.Context) error {
 		if online == 0 {
 			return fmt.Errorf("all log directories are offline: %w", last)
 		}
-		if !b.images.Image().Level().DirectoryAssignmentSupported() {
+		if last != nil && !b.images.Image().Level().DirectoryAssignmentSupported() {
 			return fmt.Errorf("below metadata.version 3.7 other brokers take over only when this one ends: %w", last)
 		}
 	}

@@ -95,6 +95,17 @@ func TestDirectoriesOfOthersAreRefused(t *testing.T) {
 		o.Config = fileOf(t, mem, map[string]string{"log.dirs": "/b,/a", "metadata.log.dir": "/a"})
 		works(t, o)
 	})
+	t.Run("a damaged checkpoint", func(t *testing.T) {
+		for _, name := range []string{"recovery-point", "log-start", "replication"} {
+			mem, o := own(nil)
+			works(t, o)
+			name = "/data/" + name + "-offset-checkpoint"
+			require.NoError(t, vfs.WriteFile(mem, name, make([]byte, 20), true))
+			require.Contains(t, refused(t, o), "Restore the file, or remove it")
+			require.NoError(t, mem.Remove(name))
+			works(t, o)
+		}
+	})
 	t.Run("another node", func(t *testing.T) {
 		mem, o := own(nil)
 		ready := works(t, o)

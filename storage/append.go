@@ -393,6 +393,9 @@ func (l *Log) failRead(err error) error {
 	if damage, ok := asCorrupt(err); ok {
 		l.Logger.Error().Err(damage).Str("partition", l.home().Partition).Msg("the log is damaged and refuses every request")
 		l.failed.CompareAndSwap(nil, &err)
+		if l.store != nil {
+			notify(l.store.offline)
+		}
 		return err
 	}
 	return l.fail("read", err)

@@ -346,5 +346,9 @@ func (d *Dir) checkpoint(name string) (map[protocol.TopicPartition]int64, error)
 	if err != nil {
 		return nil, err
 	}
-	return parseOffsets(path.Join(d.path, name), b)
+	offsets, err := parseOffsets(path.Join(d.path, name), b)
+	if err != nil {
+		return nil, fmt.Errorf("%w. Restore the file, or remove it to start without what it knew", err)
+	}
+	return offsets, nil
 }

@@ -69,7 +69,7 @@ func (s *Store) StartMove(tp protocol.TopicPartition, d *Dir) (*Log, error) {
 	}
 	l.files.Lock() // no cleaner is replacing segments
 	defer l.files.Unlock()
-	if err := errors.Join(l.Err(), d.Err()); err != nil {
+	if err := errors.Join(l.checkEnd(), d.Err()); err != nil {
 		return nil, storageErr(err)
 	}
 	s.randMu.Lock()
@@ -91,6 +91,13 @@ func (s *Store) StartMove(tp protocol.TopicPartition, d *Dir) (*Log, error) {
 	s.futures[tp] = f
 	d.hosted++
 	return f, nil
+}
+
+// checkEnd returns an error if the log is unusable or lacks its last records, which a copy would take for the work of compaction.
+func (l *Log) checkEnd() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.activateLocked()
 }
 
 func (l *Log) hasDir() bool {

@@ -155,7 +155,8 @@ func (s *Store) Reconfigured() { notify(s.reconfigured) }
 // Dirs are the log directories in the order of Options.Dirs, offline ones included.
 func (s *Store) Dirs() []*Dir { return s.dirs }
 
-// OfflineDirs receives a value after a directory went offline; look at Dirs then. There may be one reader.
+// OfflineDirs receives a value after a directory went offline or a log was found damaged; look at Dirs and the logs then.
+// There may be one reader.
 func (s *Store) OfflineDirs() <-chan struct{} { return s.offline }
 
 // PreviousBrokerEpoch returns the broker epoch of the last clean stop (KIP-966); -1 unless every directory was stopped

@@ -135,13 +135,13 @@ func (m *Manager) broker(id int32) BrokerState {
 	return BrokerState{Known: true, Fenced: b.Fenced, ShuttingDown: b.InControlledShutdown, Epoch: b.Epoch}
 }
 
-// DirsChanged takes the partitions in directories that went offline out of service. The broker calls it when the
-// store's OfflineDirs ticks.
+// DirsChanged takes the partitions out of service whose log is damaged or whose directory went offline. The broker calls it
+// when the store's OfflineDirs ticks.
 func (m *Manager) DirsChanged() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for p := range m.View().Hosted {
-		if p.log != nil && p.log.Dir() != nil && !p.log.Dir().Online() {
+		if p.log != nil && p.log.Err() != nil {
 			m.stop(p, kerr.KafkaStorageError)
 		}
 	}
