@@ -368,6 +368,10 @@ func (b *Broker) assignDirs(ctx context.Context) error {
 	for {
 		img, changed := b.images.Next()
 		self := img.Brokers.Get(b.cfg.NodeID())
+		if self != registered && registrationLacksDirs(img, b.cfg.NodeID()) {
+			registered = self
+			b.heartbeats.sendNow()
+		}
 		if self != nil && len(self.LogDirs) > 0 && (img.Topics != assigned || self != registered) {
 			if err := b.assign(ctx, b.directoryAssignments(img)); err != nil {
 				if err := clock.Sleep(ctx, b.o.Clocks.Real, time.Second); err != nil {

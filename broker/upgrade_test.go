@@ -52,6 +52,9 @@ func TestAnUpgradeFillsInWhatOlderReleasesDidNotWrite(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, kerr.ErrorForCode(resp.(*kmsg.UpdateFeaturesResponse).ErrorCode))
 
+		time.Sleep(100 * time.Millisecond)
+		require.NotEmpty(t, n.b.Image().Brokers.Get(1).LogDirs, "it registers again at once")
+
 		filledIn := func() {
 			time.Sleep(10 * time.Second)
 			self := n.b.Image().Brokers.Get(1)
