@@ -493,8 +493,13 @@ func silentMember(b *dynamicBroker) string {
 
 // secondMember shows whether the first member of a group gives something up for the second one.
 func secondMember(b *dynamicBroker) string {
-	group, topics := b.groupOf(), []string{b.topicOf(), b.topicOf()}
-	first := b.beat(group, "", 0, topics...)
+	group, topics := "", []string{b.topicOf(), b.topicOf()}
+	var first *kmsg.ConsumerGroupHeartbeatResponse
+	eventually(b.t, patience, "the coordinator knows both topics", func() bool {
+		group = b.groupOf()
+		first = b.beat(group, "", 0, topics...)
+		return first.Assignment != nil && len(first.Assignment.Topics) == 2
+	})
 	b.beat(group, "", 0, topics...)
 	shared := soon(func() bool {
 		got := b.beat(group, *first.MemberID, first.MemberEpoch)
