@@ -162,6 +162,7 @@ func (d *Dir) forget(tp protocol.TopicPartition) {
 	delete(d.missing, tp)
 	d.deleted[tp] = true
 	d.points, d.starts = true, true
+	d.marks.Store(true)
 	if _, ok := d.cleaned[tp]; ok {
 		delete(d.cleaned, tp)
 		d.cleanedMoved = true

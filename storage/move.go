@@ -376,10 +376,17 @@ func (l *Log) dropSuffix() error {
 // becomes the partition's log. Otherwise nothing happens: the move goes on if the log is there.
 func (s *Store) RecoverMove(tp protocol.TopicPartition, assigned protocol.UUID) error {
 	f, ok := s.Future(tp)
-	if !ok || f.Err() != nil || f.Dir().ID() != assigned {
+	if !ok || f.Err() != nil {
 		return nil
 	}
-	if l, ok := s.Log(tp); ok {
+	l, current := s.Log(tp)
+	if assigned.IsZero() && !current && s.AllOnline() && slices.Contains(s.retired, tp) { // below metadata.version 3.7 only the names tell
+		assigned = f.Dir().ID()
+	}
+	if f.Dir().ID() != assigned {
+		return nil
+	}
+	if current {
 		if l.Dir().Online() && !f.supersedes(l) {
 			return nil
 		}

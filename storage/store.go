@@ -104,6 +104,7 @@ type Store struct {
 	logs      map[protocol.TopicPartition]*Log
 	futures   map[protocol.TopicPartition]*Log // new copies of partitions that move between directories (move.go)
 	namesakes map[protocol.TopicPartition]*Log // second logs of a name, with another topic id, until SetAsideNamesakes
+	retired   []protocol.TopicPartition        // those of which Open found a directory that ends in -delete
 	configs   map[LogConfig]*LogConfig
 
 	many    int        // from this number of logs on, they are flushed together

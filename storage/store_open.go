@@ -215,7 +215,7 @@ func (s *Store) loadDir(d *Dir) (epoch int64, err error) {
 			gone[tp] = true
 			s.Logger.Warn().Str("dir", d.path).Str("name", e.Name()).Msg("a directory that was renamed because the cluster did not know its partition")
 		case kind == dirDelete:
-			gone[tp] = true
+			gone[tp], s.retired = true, append(s.retired, tp)
 			s.removeDirLater(path.Join(d.path, e.Name()), d, 0)
 		case kind == dirFuture && s.logs[tp] != nil && s.logs[tp].Dir() == d:
 			s.Logger.Warn().Str("dir", d.path).Str("name", e.Name()).Msg("a copy of a partition beside the partition itself, left alone")

@@ -154,6 +154,28 @@ func TestAnIncompleteCopyNeverBecomesTheReplica(t *testing.T) {
 	}
 }
 
+func TestAMoveThatEndedBetweenItsRenamesIsCompletedWithoutDirectoryIDs(t *testing.T) {
+	disk := vfs.NewMem()
+	r := newRig(t, disk)
+	r.apply(topicOf("a", idOf("a"), metadata.DirectoryMigrating, 1)...)
+	p, err := r.m.ByID(idOf("a"), 0)
+	require.NoError(t, err)
+	_, err = r.append(p, AcksAll)
+	require.NoError(t, err)
+	require.NoError(t, r.m.MoveTo(p.tp, "/d1"))
+	_, _, err = r.m.NextMove().Advance(r.img)
+	require.NoError(t, err)
+	require.NoError(t, r.store.Close())
+	require.NoError(t, disk.Rename("/d0/a-0", "/d0/a-0."+strings.Repeat("0", 32)+"-delete"))
+
+	r = newRig(t, disk)
+	r.apply(topicOf("a", idOf("a"), metadata.DirectoryMigrating, 1)...)
+	log, served := r.store.Log(p.tp)
+	require.True(t, served)
+	require.Equal(t, "/d1/a-0", log.Path())
+	require.EqualValues(t, 1, log.LogEndOffset())
+}
+
 func TestMovesThatAreRefused(t *testing.T) {
 	fault := vfs.NewFault(vfs.NewMem())
 	r, p := newMovingRig(t, fault, 1)
