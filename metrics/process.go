@@ -38,8 +38,8 @@ func (p *page) linux() {
 	const userTime, systemTime, startTime, residentPages = 14, 15, 22, 24
 	p.add(processCPU, (number(userTime)+number(systemTime))/clockTicks)
 	p.add(processMemory, number(residentPages)*float64(os.Getpagesize()))
-	if files, err := vfs.OS.ReadDir("/proc/self/fd"); err == nil {
-		p.add(processFiles, float64(len(files)))
+	if files, err := vfs.OpenFiles(); err == nil {
+		p.add(processFiles, float64(files))
 	}
 	if _, boot, ok := bytes.Cut(kernelFile("/proc/stat"), []byte("\nbtime ")); ok {
 		boot, _, _ = bytes.Cut(boot, []byte("\n"))

@@ -89,3 +89,15 @@ func (f *osFile) Size() (int64, error) {
 	}
 	return info.Size(), nil
 }
+
+// OpenFiles returns how many files this process has open; an error on a system without /proc. Unlike ReadDir it does not follow the link
+// to each of them, which takes long for thousands.
+func OpenFiles() (int, error) {
+	dir, err := os.Open("/proc/self/fd")
+	if err != nil {
+		return 0, err
+	}
+	defer dir.Close()
+	names, err := dir.Readdirnames(0)
+	return len(names), err
+}
