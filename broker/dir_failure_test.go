@@ -113,8 +113,7 @@ func TestALogDirectoryThatVanishesGoesOfflineAndIsNotCreatedAgain(t *testing.T) 
 			id, err := n.createTopic("t", 1)
 			require.NoError(t, err)
 			time.Sleep(20 * time.Second)
-			require.NoError(t, disk.Rename("/a", "/gone"))
-			require.NoError(t, disk.MkdirAll("/a")) // the mount point
+			unmount(t, disk, "/a")
 			if idle {
 				time.Sleep(20 * time.Second)
 			} else {
@@ -122,9 +121,8 @@ func TestALogDirectoryThatVanishesGoesOfflineAndIsNotCreatedAgain(t *testing.T) 
 				require.ErrorIs(t, err, kerr.KafkaStorageError)
 			}
 			require.False(t, n.b.Store().Dirs()[0].Online())
-			created, err := disk.ReadDir("/a")
-			require.NoError(t, err)
-			require.Empty(t, created)
+			_, err = disk.Stat("/a/t-0")
+			require.ErrorIs(t, err, os.ErrNotExist)
 		})
 	}
 }
@@ -140,7 +138,7 @@ func TestANodeEndsWhenTheDirectoryOfItsMetadataVanishes(t *testing.T) {
 			n, err := start(t, memnet.New(), disk, set)
 			require.NoError(t, err)
 			time.Sleep(time.Minute)
-			require.NoError(t, disk.Rename("/meta", "/gone"))
+			unmount(t, disk, "/meta")
 			time.Sleep(6 * time.Second)
 			require.ErrorContains(t, n.b.Err(), "/meta", set)
 		})
@@ -180,6 +178,11 @@ func TestALogThatIsFoundDamagedLosesItsLeadership(t *testing.T) {
 			require.EqualValues(t, -1, n.b.Image().Topics.ByID(id).Partition(0).Leader)
 		})
 	}
+}
+
+// unmount removes the file that marks a log directory. The rules of Windows forbid removing all of it while it is in use.
+func unmount(t *testing.T, disk vfs.FS, dir string) {
+	require.NoError(t, disk.Remove(dir+"/meta.properties"))
 }
 
 // replicasBy lists the partitions of t in a log directory.

@@ -173,7 +173,7 @@ func TestBeforeDirectoriesHadIDsANodeEndsWithOneOfThem(t *testing.T) {
 			Config: o.Config, ClusterID: "c", ReleaseVersion: "3.6"}))
 		n, err := startWith(t, o)
 		require.NoError(t, err)
-		require.NoError(t, mem.Rename("/b", "/gone"))
+		unmount(t, mem, "/b")
 		time.Sleep(time.Minute)
 		require.ErrorContains(t, n.b.Err(), "below metadata.version 3.7")
 	})
