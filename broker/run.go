@@ -317,7 +317,7 @@ func (b *Broker) checkISRs(ctx context.Context) error {
 	}
 }
 
-// watchMetadataDir returns an error, which ends the node, when the directory of the metadata log has been removed or unmounted.
+// watchMetadataDir returns an error, which ends the node, when metadata.log.dir has been removed or unmounted.
 func (b *Broker) watchMetadataDir(ctx context.Context) error {
 	for {
 		if err := clock.Sleep(ctx, b.o.Clocks.Real, metadataDirCheck); err != nil {

@@ -30,8 +30,8 @@ type cleanJob struct {
 	// postponed puts logs that may lack space behind the others, so that they can't keep the cleaner from those: 1 on a full disk,
 	// and for an hour after a pass has found no space, the time of that.
 	postponed int64
-	// hopeless says that the disk has hardly more space than such a pass had. Another one would only take its last byte again.
-	hopeless bool
+	// tooFull says that the disk has hardly more space than such a pass had. Another one would only take its last byte again.
+	tooFull bool
 }
 
 // before reports whether j is more urgent than other.
@@ -181,7 +181,7 @@ func (s *Store) dirtiest() (best *cleanJob) {
 		switch {
 		case err != nil && l.Err() == nil && l.view.Load().sameSegments(job.view):
 			s.markUncleanable(l, err)
-		case err != nil || !job.rng.Due() || job.hopeless:
+		case err != nil || !job.rng.Due() || job.tooFull:
 		case best == nil, job.before(best):
 			best = job
 		}
@@ -195,7 +195,7 @@ func (s *Store) assess(l *Log) (*cleanJob, error) {
 	if at := l.cleanRefusedMs.Load(); at != 0 && j.nowMs-at < time.Hour.Milliseconds() {
 		size, free := l.Dir().Usage()
 		had := l.cleanRefusedFree.Load()
-		j.postponed, j.hopeless = at, size > 0 && free < l.Size() && free <= had+had/4
+		j.postponed, j.tooFull = at, size > 0 && free < l.Size() && free <= had+had/4
 	} else if l.Dir().space.full.Load() {
 		j.postponed = 1
 	}

@@ -349,7 +349,7 @@ func (d *Dir) checkpoint(name string) (map[protocol.TopicPartition]int64, error)
 	}
 	offsets, err := parseOffsets(path.Join(d.path, name), b)
 	if err != nil {
-		return nil, fmt.Errorf("%w. Restore the file, or remove it to start without what it knew", err)
+		return nil, fmt.Errorf("%w. Restore the file, or remove it to start without its offsets", err)
 	}
 	return offsets, nil
 }

@@ -144,7 +144,7 @@ func (f *Log) CopyFrom(l *Log) (int, error) {
 	if err == nil {
 		n, err = f.appendCopy(b, end)
 	}
-	return n, errors.Join(err, f.deleteAs(l)) // also without space: it may make some
+	return n, errors.Join(err, f.deleteAs(l)) // also after a lack of space, because it may free some
 }
 
 // deleteAs gives the future log f the high watermark and the log start of l, and deletes its segments before that.
@@ -372,15 +372,15 @@ func (l *Log) dropSuffix() error {
 }
 
 // RecoverMove decides at the start what becomes of a partition with a future log. assigned is the directory in which the
-// controller has the replica. If the future log has taken over already, it
-// becomes the partition's log. Otherwise nothing happens: the move goes on if the log is there.
+// controller has the replica. If the future log has taken over already, it becomes the partition's log. Otherwise nothing
+// happens: the move goes on if the log is there.
 func (s *Store) RecoverMove(tp protocol.TopicPartition, assigned protocol.UUID) error {
 	f, ok := s.Future(tp)
 	if !ok || f.Err() != nil {
 		return nil
 	}
 	l, current := s.Log(tp)
-	if assigned.IsZero() && !current && s.AllOnline() && slices.Contains(s.retired, tp) { // below metadata.version 3.7 only the names tell
+	if assigned.IsZero() && !current && s.AllOnline() && slices.Contains(s.retired, tp) { // below metadata.version 3.7 the controller has no directories
 		assigned = f.Dir().ID()
 	}
 	if f.Dir().ID() != assigned {

@@ -121,7 +121,7 @@ func (s *moves) isReady(tp protocol.TopicPartition, future *storage.Log) bool {
 	return s.ready[tp] == future
 }
 
-// setReady has the controller told the directory of a future log, or with nil that of the partition's log again.
+// setReady makes the broker report a future log's directory to the controller; with nil, that of the partition's log again.
 func (s *moves) setReady(tp protocol.TopicPartition, future *storage.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
