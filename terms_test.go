@@ -18,6 +18,7 @@ import (
 var terms = []struct{ avoid, use string }{
 	{`answer(s|ed|ing)?|unanswered`, "response, respond, return"},
 	{`refus(e|es|ed|ing|al|als)`, "reject, deny"},
+	{`logins?|logg(ed|ing) in (as|by|with|without)|(to|and|can|cannot|not) log in`, "authenticate, authentication"},
 	{`rights`, "ACLs, permissions"},
 	{`tells?|told|telling`, "report, return, distinguish"},
 	{`takes over|took over`, "failover, is elected"},
@@ -30,13 +31,16 @@ var terms = []struct{ avoid, use string }{
 	{`stands still|out of breath`, "is stalled"},
 }
 
-// exempt matches what is not prose in a comment: quotations, doc links, qualified names, file names, and the error of TCP.
-var exempt = regexp.MustCompile("\"[^\"]*\"|`[^`]*`|\\[\\w+\\]|\\w+(\\.\\w+)+|\\w+\\(|connection (is |was )?refused")
+// standardPhrases matches the terms of TCP and JAAS that contain an avoided word.
+const standardPhrases = `(?i:connections?( to( \w+){2})?( is| was| are)? refused|refuse[sd] connections?|login (modules?|callback|classes))`
 
-// exemptInStrings matches what is not prose in a string: qualified names, paths, and the error of TCP.
-var exemptInStrings = regexp.MustCompile(`(?i)\w+([./]\w+)+|connection (is |was )?refused`)
+// exempt matches what is not prose in a comment: quotations, doc links, qualified names and file names.
+var exempt = regexp.MustCompile("\"[^\"]*\"|`[^`]*`|\\[\\w+\\]|\\w+(\\.\\w+)+|\\w+\\(|" + standardPhrases)
 
-// kafkasTexts are the beginnings of strings that must equal Apache Kafka's.
+// exemptInStrings matches what is not prose in a string or on a page: qualified names and paths.
+var exemptInStrings = regexp.MustCompile(`\w+([./]\w+)+|` + standardPhrases)
+
+// kafkasTexts are parts of strings that must equal Apache Kafka's.
 var kafkasTexts = []string{"Refusing to perform the requested downgrade"}
 
 // TestCommentsUseStandardTerms checks all Go files. It ignores the first word of a comment and words with capitals, which are names.
@@ -51,14 +55,12 @@ func TestCommentsUseStandardTerms(t *testing.T) {
 	})
 }
 
-// TestStringsUseStandardTerms checks the string literals and struct tags that users may read: log lines, errors, help and the sources of
-// generated documents. It ignores tests, compat-tests, and strings without a space, which are names.
+// TestStringsUseStandardTerms checks the string literals and struct tags of all Go files, except those with the lists of avoided words.
+// It ignores strings without a space, which are names.
 func TestStringsUseStandardTerms(t *testing.T) {
 	check := termChecker(t, `\b(%s)\b`)
-	shipped := func(path string) bool {
-		return !strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(path, "compat-tests/")
-	}
-	forEachGoFile(t, shipped, func(fset *token.FileSet, file *ast.File) {
+	include := func(path string) bool { return path != "terms_test.go" && path != "names_test.go" }
+	forEachGoFile(t, include, func(fset *token.FileSet, file *ast.File) {
 		for node := range ast.Preorder(file) {
 			literal, ok := node.(*ast.BasicLit)
 			if !ok || literal.Kind != token.STRING {
@@ -68,11 +70,22 @@ func TestStringsUseStandardTerms(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if strings.Contains(text, " ") && !slices.ContainsFunc(kafkasTexts, func(s string) bool { return strings.HasPrefix(text, s) }) {
+			if strings.Contains(text, " ") && !slices.ContainsFunc(kafkasTexts, func(s string) bool { return strings.Contains(text, s) }) {
 				check(fset.Position(literal.Pos()), strings.ToLower(exemptInStrings.ReplaceAllString(text, "X")))
 			}
 		}
 	})
+}
+
+// TestPagesUseStandardTerms checks the Markdown files, including generated ones, outside of code blocks and code spans.
+func TestPagesUseStandardTerms(t *testing.T) {
+	check := termChecker(t, `\b(%s)\b`)
+	for name, text := range readFiles(t, ".md") {
+		text = codeBlock.ReplaceAllStringFunc(text, func(block string) string { return strings.Repeat("\n", strings.Count(block, "\n")) })
+		for i, line := range strings.Split(codeSpan.ReplaceAllString(text, "X"), "\n") {
+			check(token.Position{Filename: name, Line: i + 1}, strings.ToLower(exemptInStrings.ReplaceAllString(line, "X")))
+		}
+	}
 }
 
 // termChecker returns a function that reports the first avoided word in a text. format is a regular expression with a %s for the words.

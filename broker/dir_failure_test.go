@@ -52,7 +52,7 @@ func TestOthersLeadThePartitionsOfAFailedLogDirectory(t *testing.T) {
 
 		broken := vfs.Rule{Kinds: vfs.Mutating | vfs.KindOpen | vfs.KindRead, Nth: 1, Last: -1, Err: syscall.EIO}
 		trouble.Fail(broken)
-		_, err = second.produce("t", id, inA[0], -1, -1, -1, []string{"refused"})
+		_, err = second.produce("t", id, inA[0], -1, -1, -1, []string{"rejected"})
 		require.ErrorIs(t, err, kerr.KafkaStorageError)
 		check := func() {
 			time.Sleep(2 * time.Second)
@@ -117,7 +117,7 @@ func TestAMissingLogDirectoryGoesOfflineAndIsNotCreatedAgain(t *testing.T) {
 			if idle {
 				time.Sleep(20 * time.Second)
 			} else {
-				_, err = n.produce("t", id, 0, -1, -1, -1, []string{"refused"})
+				_, err = n.produce("t", id, 0, -1, -1, -1, []string{"rejected"})
 				require.ErrorIs(t, err, kerr.KafkaStorageError)
 			}
 			require.False(t, n.b.Store().Dirs()[0].Online())

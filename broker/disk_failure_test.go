@@ -299,8 +299,8 @@ func TestAFullDiskNeverShutsTheNodeDown(t *testing.T) {
 		}
 		fill := func(topic string) {
 			disk.Fail(full)
-			require.ErrorIs(t, write(0, "refused"), kerr.KafkaStorageError)
-			require.ErrorIs(t, write(1, "refused"), kerr.KafkaStorageError)
+			require.ErrorIs(t, write(0, "rejected"), kerr.KafkaStorageError)
+			require.ErrorIs(t, write(1, "rejected"), kerr.KafkaStorageError)
 			_, err = n.createTopic(topic, 1)
 			require.Error(t, err)
 			time.Sleep(time.Minute)

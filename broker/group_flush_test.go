@@ -83,7 +83,7 @@ func TestCommitsOfManyGroupsShareAnFsync(t *testing.T) {
 			})
 		}
 		all.Wait()
-		require.GreaterOrEqual(t, time.Since(began), time.Second, "answered before the fsync")
+		require.GreaterOrEqual(t, time.Since(began), time.Second, "responded before the fsync")
 		require.LessOrEqual(t, time.Since(began), 3*time.Second)
 		left := mem.CrashClone(rand.New(rand.NewPCG(1, 1)))
 		disk.delay.Store(0)

@@ -119,7 +119,7 @@ func TestARecordThatCannotBeAppliedShutsTheNodeDownAndKeepsTheImage(t *testing.T
 			r.Committed([]quorum.Entry{entry(2, 1, &metadata.RemoveTopicRecord{TopicId: protocol.UUID{77}})})
 		},
 		"a snapshot": func(r *rig) {
-			corrupt := iter.Seq2[[]byte, error](func(yield func([]byte, error) bool) { yield(nil, errors.New("damaged")) })
+			corrupt := iter.Seq2[[]byte, error](func(yield func([]byte, error) bool) { yield(nil, errors.New("corrupt")) })
 			r.LoadSnapshot(quorum.Snapshot{ID: quorum.SnapshotID{EndOffset: 9, Epoch: 1}, Values: corrupt})
 		},
 	} {

@@ -253,7 +253,7 @@ func nothingYet(t *testing.T, c <-chan string) {
 	t.Helper()
 	select {
 	case got := <-c:
-		t.Fatalf("answered %q too early", got)
+		t.Fatalf("responded %q too early", got)
 	default:
 	}
 }
@@ -382,9 +382,9 @@ func TestRejectedAppendChangesNothing(t *testing.T) {
 				r.log.set(func() { r.log.appendErr = c.err })
 				require.Equal(t, c.reported.Message, r.ask(write("a", "2")))
 				require.Equal(t, "1", r.ask(read("a")))
-				require.Equal(t, "told "+c.reported.Message, r.ask(func(_ *words, turn Turn) Result {
+				require.Equal(t, "reported "+c.reported.Message, r.ask(func(_ *words, turn Turn) Result {
 					return Result{Records: put("a", "3"), Rejected: func(err error) Result {
-						return turn.Respond(say("told " + err.(*kerr.Error).Message))
+						return turn.Respond(say("reported " + err.(*kerr.Error).Message))
 					}}
 				}))
 			})

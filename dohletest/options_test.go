@@ -123,7 +123,7 @@ func TestSeveralListeners(t *testing.T) {
 		require.NoError(t, err)
 		c.Close()
 		host, port := resp.Brokers[0].Host, resp.Brokers[0].Port
-		require.Equal(t, addr, net.JoinHostPort(host, fmt.Sprint(port)), "each listener tells of itself")
+		require.Equal(t, addr, net.JoinHostPort(host, fmt.Sprint(port)), "each listener advertises its own address")
 	}
 }
 

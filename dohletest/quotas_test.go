@@ -18,7 +18,7 @@ import (
 	"github.com/dohle-io/dohle/dohletest"
 )
 
-const anonymous = "ANONYMOUS" // the user of a client that does not log in
+const anonymous = "ANONYMOUS" // the user of a client that does not authenticate
 
 // However many producers a user starts, and whatever they call themselves, they write at the rate of one quota.
 func TestProducersOfAUserKeepToTheirQuotaTogether(t *testing.T) {

@@ -182,7 +182,7 @@ func TestHostileBodiesAreRejectedCheaply(t *testing.T) {
 		}
 		require.ErrorIs(t, err, ErrMalformed, name)
 		if w := allocatedBy(func() { _, _ = DecodeRequest(h, c.body) }); w > 4096 {
-			t.Errorf("%s: refusing took %d bytes", name, w)
+			t.Errorf("%s: rejecting took %d bytes", name, w)
 		}
 	}
 }
@@ -283,7 +283,7 @@ func FuzzRequestCost(f *testing.F) {
 		m.SetVersion(version)
 		got := allocatedBy(func() { err = m.ReadFrom(body) })
 		if err != nil {
-			t.Fatalf("key %d version %d: the walk accepts what kmsg refuses: %v", key, version, err)
+			t.Fatalf("key %d version %d: the walk accepts what kmsg rejects: %v", key, version, err)
 		}
 		if got > w.alloc+allocSlack && !raceEnabled {
 			t.Fatalf("key %d version %d: decoding %d bytes took %d, cost said %d", key, version, len(body), got, w.alloc)

@@ -111,7 +111,7 @@ func readLog(l *Log) (*logContent, error) {
 			}
 			b = rest
 			if !batch.VerifyCRC() || batch.NextOffset() <= at {
-				return nil, fmt.Errorf("the batch at offset %d comes after %d or is damaged", batch.BaseOffset(), at)
+				return nil, fmt.Errorf("the batch at offset %d comes after %d or is corrupt", batch.BaseOffset(), at)
 			}
 			at = batch.NextOffset()
 			s.batches = append(s.batches, batch)

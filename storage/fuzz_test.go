@@ -122,11 +122,11 @@ func FuzzRecovery(f *testing.F) {
 		}
 		if l.Err() != nil {
 			if point == 0 {
-				t.Fatal("nothing was flushed, so nothing is damaged", l.Err())
+				t.Fatal("nothing was flushed, so nothing is corrupt", l.Err())
 			}
 			left, _ := vfs.ReadFile(disk, "/data/t-0/00000000000000000000.log", 1<<30)
 			if !bytes.Equal(left, b) {
-				t.Fatal("a damaged log was changed")
+				t.Fatal("a corrupt log was changed")
 			}
 			return
 		}

@@ -461,7 +461,7 @@ func (h *history) checkRecords(b record.Batch) {
 	}
 	for r, err := range b.Records(codecs, 0) {
 		if err != nil {
-			h.fail("a damaged record at %d: %v", b.BaseOffset(), err)
+			h.fail("a corrupt record at %d: %v", b.BaseOffset(), err)
 			return
 		}
 		h.is(r.Offset, binary.BigEndian.Uint64(r.Value))

@@ -131,7 +131,7 @@ func TestProduceNamesTheBadRecords(t *testing.T) {
 	require.Len(t, out.ErrorRecords, 1)
 	require.EqualValues(t, 1, out.ErrorRecords[0].RelativeOffset)
 	require.NotEmpty(t, *out.ErrorRecords[0].ErrorMessage)
-	require.Zero(t, out.LogStartOffset, "a validation failure tells the log start")
+	require.Zero(t, out.LogStartOffset, "a validation failure returns the log start offset")
 	require.Zero(t, r.partition("compacted", 0).Log().LogEndOffset())
 }
 
@@ -147,7 +147,7 @@ func TestProduceNamesTheLeader(t *testing.T) {
 	require.EqualValues(t, 9002, resp.Brokers[0].Port)
 
 	resp = r.h.produce(r.ctx(), produceRequest(9, 1, "other", map[int32][]byte{0: batchOf("x")})).Message().(*kmsg.ProduceResponse)
-	require.Empty(t, resp.Brokers, "v9 has no room for it")
+	require.Empty(t, resp.Brokers, "v9 has no such field")
 }
 
 func TestProduceLastEntryOfAPartitionCounts(t *testing.T) {
@@ -221,7 +221,7 @@ func TestProduceNeedsTheISR(t *testing.T) {
 	require.Equal(t, kerr.NotEnoughReplicas.Code, out.ErrorCode)
 	require.Zero(t, r.partition("a", 0).Log().LogEndOffset(), "nothing was written")
 	require.Zero(t, r.produce(12, 1, "a", 0, batchOf("x")).ErrorCode, "acks=1 does not ask")
-	require.Zero(t, r.partition("a", 0).Log().HighWatermark(), "but the high watermark stands still (KIP-966)")
+	require.Zero(t, r.partition("a", 0).Log().HighWatermark(), "but the high watermark does not advance (KIP-966)")
 }
 
 func TestProduceAcksAllWaitsForTheFollower(t *testing.T) {
@@ -235,7 +235,7 @@ func TestProduceAcksAllWaitsForTheFollower(t *testing.T) {
 		synctest.Wait()
 		select {
 		case <-done:
-			t.Fatal("answered before the follower had it")
+			t.Fatal("responded before the follower had it")
 		default:
 		}
 		// The follower's next fetch says that it has the record.
@@ -260,7 +260,7 @@ func TestProduceAcksAllGoesOnWaitingWhenTheISRChanges(t *testing.T) {
 		r.followerFetch(2, "a", 0, 1)
 		r.followerFetch(3, "a", 0, 1)
 		require.Zero(t, (<-done).ErrorCode)
-		require.Zero(t, time.Since(start), "answered as soon as the followers had it")
+		require.Zero(t, time.Since(start), "responded as soon as the followers had it")
 	})
 }
 
@@ -302,7 +302,7 @@ func TestProduceAcksAllEnds(t *testing.T) {
 					return
 				}
 				require.Equal(t, c.want.Code, out.ErrorCode)
-				require.Zero(t, out.BaseOffset, "the record was written, and the offset is told")
+				require.Zero(t, out.BaseOffset, "the record was written, and the offset is returned")
 			})
 		})
 	}

@@ -62,7 +62,7 @@ func TestFetchLimits(t *testing.T) {
 		{"the first gives a whole batch above both limits", 1, [3]int32{1, 1 << 20, 1 << 20}, [3]int32{1, 0, 0}},
 		{"the others stay below theirs", 1 << 20, [3]int32{1, 1, size}, [3]int32{1, 0, 1}},
 		{"the whole limit is shared in order", 6 * size, [3]int32{1 << 20, 1 << 20, 1 << 20}, [3]int32{4, 2, 0}},
-		{"no room at all still moves on", 0, [3]int32{0, 0, 0}, [3]int32{1, 0, 0}},
+		{"a limit of zero bytes still makes progress", 0, [3]int32{0, 0, 0}, [3]int32{1, 0, 0}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -176,7 +176,7 @@ func TestFetchReturnsADivergingEpoch(t *testing.T) {
 	require.EqualValues(t, 0, p.DivergingEpoch.Epoch)
 	require.EqualValues(t, 1, p.DivergingEpoch.EndOffset)
 	require.Empty(t, p.RecordBatches)
-	require.EqualValues(t, -1, r.partition("a", 0).Followers()[0].LogEnd, "a follower that diverged has told nothing")
+	require.EqualValues(t, -1, r.partition("a", 0).Followers()[0].LogEnd, "a follower that diverged has reported no log end offset")
 }
 
 func TestFetchIsBoundedByTheHighWatermark(t *testing.T) {
@@ -329,7 +329,7 @@ func TestFetchSessionReturnsOnlyWhatChanged(t *testing.T) {
 			first := r.poll(version, 0, 0, fetchAsk{topic: "a"}, fetchAsk{topic: "a", index: 1}, fetchAsk{topic: "a", index: 2})
 			id := first.SessionID
 			require.NotZero(t, id)
-			require.Equal(t, []string{"0:0/0", "1:0/0", "2:0/0"}, responseSummary(first), "a full fetch answers all")
+			require.Equal(t, []string{"0:0/0", "1:0/0", "2:0/0"}, responseSummary(first), "a full fetch returns all partitions")
 
 			require.Empty(t, responseSummary(r.poll(version, id, 1)))
 			r.mustProduce("a", 1, "x")

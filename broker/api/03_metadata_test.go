@@ -167,7 +167,7 @@ func TestMetadataOfAllTopicsIsCachedUntilTheImageChanges(t *testing.T) {
 	delta := metadata.NewDelta(img)
 	require.NoError(t, delta.Replay(img.Offset+1, 1, &metadata.NoOpRecord{}))
 	d.h.Images.Publish(delta.Apply())
-	assert.True(t, same(first, frameOf(12)), "a record that changes no topic keeps the answer")
+	assert.True(t, same(first, frameOf(12)), "a record that changes no topic keeps the response")
 
 	delta = metadata.NewDelta(d.h.Images.Image())
 	for _, r := range topicRecords("b", one) {
@@ -255,7 +255,7 @@ func TestMetadataErrorsByVersion(t *testing.T) {
 		assert.Equal(t, c.offline, p.OfflineReplicas)
 	}
 	resp := put[*kmsg.MetadataResponse](t, d, "PLAINTEXT", false, metadataRequest(9, "__consumer_offsets", "here", "here"))
-	require.Len(t, resp.Topics, 2, "doubles are answered once")
+	require.Len(t, resp.Topics, 2, "duplicates are returned once")
 	assert.True(t, resp.Topics[0].IsInternal)
 	assert.False(t, resp.Topics[1].IsInternal)
 }

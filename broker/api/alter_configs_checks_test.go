@@ -100,7 +100,7 @@ func TestAlterConfigsRejectsCertificatesThatCannotBeUsed(t *testing.T) {
 	require.NoError(t, check(&server.Ctx{}, "/store", true))
 	require.Equal(t, []string{"listener.name.x.ssl.client.auth", store}, keys, "what the request leaves out is altered too")
 
-	require.NoError(t, check(&server.Ctx{Access: &recordedAccess{allows: func() bool { return false }, asked: map[string]bool{}}}, "/nosuch", false), "who may not alter is refused by the controller")
+	require.NoError(t, check(&server.Ctx{Access: &recordedAccess{allows: func() bool { return false }, asked: map[string]bool{}}}, "/nosuch", false), "the controller denies a principal without the ALTER permission")
 	require.Nil(t, keys)
 }
 

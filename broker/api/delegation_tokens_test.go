@@ -43,9 +43,9 @@ func TestDelegationTokensAreShownToThoseWhomTheyConcern(t *testing.T) {
 	require.Empty(t, ask(&server.Ctx{Principal: "User:alice"}, carol).TokenDetails)
 
 	for name, c := range map[string]*server.Ctx{
-		"logged in by a token": {Principal: "User:alice", Token: true},
-		"plaintext":            {Principal: "User:alice", Listener: "PLAINTEXT", Conn: &server.ConnState{}},
-		"unknown listener":     {Principal: "User:alice", Listener: "OTHER", Conn: &server.ConnState{}},
+		"authenticated with a token": {Principal: "User:alice", Token: true},
+		"plaintext":                  {Principal: "User:alice", Listener: "PLAINTEXT", Conn: &server.ConnState{}},
+		"unknown listener":           {Principal: "User:alice", Listener: "OTHER", Conn: &server.ConnState{}},
 	} {
 		require.Equal(t, kerr.DelegationTokenRequestNotAllowed.Code, ask(c).ErrorCode, name)
 	}

@@ -127,7 +127,7 @@ func TestForwardedRequestWhoseChangeNeverArrivesCompletesAtItsTimeout(t *testing
 		begun := clock.Machine.Now()
 		resp := aliceAsks(d, createRequest(7, "a")).Message().(*kmsg.CreateTopicsResponse)
 		assert.Equal(t, 5*time.Second, clock.Machine.Now().Sub(begun))
-		assert.Zero(t, resp.Topics[0].ErrorCode, "the answer stays the controller's")
+		assert.Zero(t, resp.Topics[0].ErrorCode, "the controller's response is unchanged")
 	})
 }
 

@@ -90,7 +90,7 @@ func TestSessionIsResumed(t *testing.T) {
 			got, epoch, err := sessions.resume(incremental(c.version, c.id, c.epoch, c.add, c.forget), c.principal, 5)
 			if c.want != nil {
 				require.Equal(t, c.want, err)
-				require.EqualValues(t, 1, s.epoch, "a refused request changes nothing")
+				require.EqualValues(t, 1, s.epoch, "a rejected request changes nothing")
 				return
 			}
 			require.Nil(t, err)

@@ -27,5 +27,5 @@ func TestAnOvertakenRequestCostsNoPause(t *testing.T) {
 	}
 	require.True(t, fail())
 	require.Zero(t, f.session.epoch, "the next request opens another session")
-	require.False(t, fail(), "a leader that always refuses is asked ever more rarely")
+	require.False(t, fail(), "the backoff grows while the leader rejects every fetch")
 }

@@ -441,7 +441,7 @@ func TestHighWatermarkNeedsTheMinimum(t *testing.T) {
 	require.NoError(t, r.fetch(p, 2, 1))
 	require.Zero(t, p.Offset(HighWatermark), "broker 3 is in the ISR")
 	r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Isr = []int32{1} })
-	require.Zero(t, p.Offset(HighWatermark), "alone below the minimum it stands still")
+	require.Zero(t, p.Offset(HighWatermark), "with an ISR below the minimum it does not advance")
 	done, err := p.Acked(a)
 	require.False(t, done)
 	require.NoError(t, err)

@@ -156,7 +156,7 @@ func TestAReplicaMovesOnlyWhenTheControllerKnows(t *testing.T) {
 	require.False(t, copyAll(t, mv, r.img))
 	r.assign(p)
 	require.NoError(t, r.m.MoveTo(p.tp, to.Path()))
-	require.Same(t, to, r.m.AssignedDir(p), "the controller is told that it stays")
+	require.Same(t, to, r.m.AssignedDir(p), "the assignment reported to the controller is unchanged")
 	require.True(t, copyAll(t, mv, r.img))
 	mv.Release()
 	require.Same(t, to, p.Log().Dir())

@@ -296,9 +296,9 @@ func TestIdleConnectionIsClosedAfterItsTime(t *testing.T) {
 
 // waiters are the ways in which a connection waits for something but its peer; each leaves c in such a wait, for ever.
 var waiters = map[string]func(r *running, c *client){
-	"a poll":               func(_ *running, c *client) { c.send(kmsg.NewPtrMetadataRequest()) },
-	"a decision":           func(_ *running, c *client) { c.send(&kmsg.CreateTopicsRequest{Version: 5}) },
-	"behind a late answer": func(_ *running, c *client) { c.send(produce(-1, 1)); c.send(versions(3)) },
+	"a poll":                 func(_ *running, c *client) { c.send(kmsg.NewPtrMetadataRequest()) },
+	"a decision":             func(_ *running, c *client) { c.send(&kmsg.CreateTopicsRequest{Version: 5}) },
+	"behind a late response": func(_ *running, c *client) { c.send(produce(-1, 1)); c.send(versions(3)) },
 }
 
 // startWaiting is a server whose requests wait for what does not come before the test's end.
@@ -475,7 +475,7 @@ func TestStopEndsRequestsThatDoNotFinish(t *testing.T) {
 }
 
 func TestConnectionCaps(t *testing.T) {
-	t.Run("an address over its bound is refused", func(t *testing.T) {
+	t.Run("an address over its limit is rejected", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := start(t, rows{18: emptyResponseRow(18, 0, 4)}, func(o *Options) {
 				o.Limits = func() Limits { return Limits{MaxPerIP: func(string) int { return 2 }} }
@@ -506,11 +506,11 @@ func TestConnectionCaps(t *testing.T) {
 		})
 	})
 	for name, wait := range waiters {
-		t.Run("the protected listener makes room: "+name, func(t *testing.T) {
+		t.Run("the inter-broker listener evicts a connection: "+name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { evictsForInterBroker(t, wait) })
 		})
 	}
-	t.Run("the protected listener makes room: idle", func(t *testing.T) {
+	t.Run("the inter-broker listener evicts a connection: idle", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { evictsForInterBroker(t, func(*running, *client) {}) })
 	})
 }

@@ -116,7 +116,7 @@ func (c *client) nextID() int32 {
 func (c *client) closed() {
 	c.t.Helper()
 	b, err := c.frame()
-	require.Error(c.t, err, "an answer of %d bytes came", len(b))
+	require.Error(c.t, err, "received a response of %d bytes", len(b))
 }
 
 func (c *client) raw(b []byte) {

@@ -86,7 +86,7 @@ func TestHostileFramesCloseOnlyTheirConnection(t *testing.T) {
 			synctest.Wait()
 			id := good.send(versions(3))
 			if got := good.nextID(); got != id {
-				t.Fatalf("after %q the good client got answer %d for %d", name, got, id)
+				t.Fatalf("after %q the good client got response %d for %d", name, got, id)
 			}
 			bad.nc.Close()
 		}

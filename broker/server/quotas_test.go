@@ -59,7 +59,7 @@ func TestAThrottledClientGetsItsResponseAndIsNotReadForAWhile(t *testing.T) {
 			if acks != 0 {
 				pause := throttleTime(c, produce(acks, 0))
 				require.InDelta(t, 10, pause.Seconds(), 0.1, "acks %d", acks)
-				require.Less(t, time.Since(began), time.Second, "acks %d: the answer comes first", acks)
+				require.Less(t, time.Since(began), time.Second, "acks %d: the response comes first", acks)
 			}
 			c.send(versions(3))
 			require.True(t, c.quiet(9*time.Second), "acks %d: the next request waits", acks)

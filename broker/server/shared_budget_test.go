@@ -84,7 +84,7 @@ func crowd(t *testing.T, seed uint64) {
 					}
 					frame, err := c.frame()
 					if err != nil || int32(frame[0])<<24|int32(frame[1])<<16|int32(frame[2])<<8|int32(frame[3]) != id {
-						t.Errorf("seed %d: answer to %d: %v", seed, id, err)
+						t.Errorf("seed %d: response to %d: %v", seed, id, err)
 						return
 					}
 				}

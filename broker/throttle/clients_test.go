@@ -199,7 +199,7 @@ func TestAnAddressMakesConnectionsWithinItsQuota(t *testing.T) {
 		assert.Equal(t, 50, count("192.0.2.2"))
 		assert.Equal(t, 10, count("2001:db8::1"))
 		r.clock.Advance(20 * time.Second)
-		assert.Equal(t, 10, count("192.0.2.1"), "refused connections did not count")
+		assert.Equal(t, 10, count("192.0.2.1"), "rejected connections did not count")
 	})
 }
 

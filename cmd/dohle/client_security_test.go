@@ -47,8 +47,8 @@ func TestClientCommandsAuthenticate(t *testing.T) {
 
 func TestASecuredNodeIsHealthy(t *testing.T) {
 	for name, options := range map[string][]dohletest.Option{
-		"a login":                 {dohletest.User("alice", "secret")},
-		"a login over TLS":        {dohletest.TLS(), dohletest.User("alice", "secret")},
+		"SASL":                    {dohletest.User("alice", "secret")},
+		"SASL over TLS":           {dohletest.TLS(), dohletest.User("alice", "secret")},
 		"certificates of clients": {dohletest.TLS(), dohletest.Config("ssl.client.auth", "required")},
 	} {
 		b := dohletest.Start(t, options...)

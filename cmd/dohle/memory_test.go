@@ -21,7 +21,7 @@ func TestMemoryLimitIsTheSmallestOfAllGroups(t *testing.T) {
 		{"no limit", map[string]string{"/proc/self/cgroup": "0::/a\n", "/sys/fs/cgroup/a/memory.max": "max\n"}, math.MaxInt64},
 		{"version 1", map[string]string{"/proc/self/cgroup": "5:cpu:/x\n4:memory:/docker/1\n",
 			"/sys/fs/cgroup/memory/docker/1/memory.limit_in_bytes": "1000\n", "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n"}, 1000},
-		{"damaged", map[string]string{"/proc/self/cgroup": "nonsense\n0::\n", "/sys/fs/cgroup/memory.max": "-5\n"}, math.MaxInt64},
+		{"corrupt", map[string]string{"/proc/self/cgroup": "nonsense\n0::\n", "/sys/fs/cgroup/memory.max": "-5\n"}, math.MaxInt64},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			assert.Equal(t, c.want, groupLimit(func(name string) string { return c.files[name] }))

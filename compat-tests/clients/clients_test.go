@@ -65,7 +65,7 @@ func TestClients(t *testing.T) {
 // The clients' transactions come to the same with three brokers.
 func TestTransactionsOfClientsOnThreeBrokers(t *testing.T) {
 	if !long && os.Getenv("RUN") == "" {
-		t.Skip("left to LONG=1: one broker gives the same answers")
+		t.Skip("only with LONG=1: one broker gives the same results")
 	}
 	for _, c := range table() {
 		if c.transacts {

@@ -18,10 +18,10 @@ type client struct {
 }
 
 const (
-	noProtocol = "the consumer group protocol of KIP-848 is not in this client"
+	noProtocol = "the client does not support the consumer group protocol of KIP-848"
 	noAdmin    = "no admin client"
-	noPlugin   = "the codec is not in this client"
-	noTokens   = "the mechanism is not in this client"
+	noPlugin   = "the client does not support this codec"
+	noTokens   = "the client does not support this mechanism"
 )
 
 func fixed(command ...string) func(*testing.T) []string {
@@ -79,15 +79,15 @@ func table() []client {
 		client{name: "kcat", version: "Debian 1.7.1", make: "kcat", command: fixed("kcat/client.sh")}.
 			without(noAdmin, "create-topic", "describe-topic", "describe-config", "alter-config", "delete-records", "create-partitions", "delete-topic").
 			without("its librdkafka 2.0 is older than KIP-848", "group-consumer").
-			without("kcat ends when its only broker goes: no restart can be lived through", "restart").
-			without("its librdkafka 2.0 repeats the nonce of SCRAM wrongly: both brokers refuse it", "SCRAM-SHA-256", "SCRAM-SHA-512"),
+			without("kcat exits when its only broker stops", "restart").
+			without("its librdkafka 2.0 sends an incorrect SCRAM nonce, which both brokers reject", "SCRAM-SHA-256", "SCRAM-SHA-512"),
 		kafkaJS.without(noPlugin, "produce-lz4", "produce-zstd", "consume-lz4", "consume-zstd").without(noProtocol, "group-consumer"),
 		pure("franz-go", "1.22.3").transactional(),
 		pure("sarama", "1.61.1").transactional().without(noProtocol, "group-consumer"),
-		pure("kafka-go", "0.4.51").without(noProtocol, "group-consumer").without("DeleteRecords is not in this client", "delete-records").without(noTokens, "OAUTHBEARER"),
+		pure("kafka-go", "0.4.51").without(noProtocol, "group-consumer").without("the client does not support DeleteRecords", "delete-records").without(noTokens, "OAUTHBEARER"),
 		{name: "confluent-kafka-go", version: "2.15.0", make: "go-confluent", command: fixed("go/bin/confluent")},
 		confluentJS.without("not in its admin client", "describe-cluster", "describe-config", "alter-config").
 			without("built here without libzstd", "produce-zstd", "consume-zstd"),
-		rust.without("not in its admin client", "describe-cluster").without("it does not say why a broker refuses it", "wrong password"),
+		rust.without("not in its admin client", "describe-cluster").without("it does not report why authentication failed", "wrong password"),
 	}
 }

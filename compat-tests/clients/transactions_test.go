@@ -24,7 +24,7 @@ import (
 //	leave P                   leaves the group and does nothing about an open transaction
 //	read VALUE                all committed records of "target" from the first one to VALUE
 //
-// "refused" means that the producer is fenced, or that the coordinator has ended its transaction.
+// "rejected" means that the producer is fenced, or that the coordinator has ended its transaction.
 const transactions = `
 transaction-commit
 open a orders 60000
@@ -47,7 +47,7 @@ transaction-fence
 begin a
 write a of-the-fenced
 open b orders 60000
-commit a → refused
+commit a → rejected
 begin b
 write b of-the-successor
 commit b
@@ -81,7 +81,7 @@ begin b
 write b after-the-timeout
 commit b
 read after-the-timeout → first committed-1 committed-2 committed-3 of-the-successor 0 1 2 3 4 after-the-timeout
-commit slow → refused
+commit slow → rejected
 `
 
 // transactionFeatures are the paragraphs of transactions: a step has the feature's name and its commands.

@@ -289,7 +289,7 @@ func newWriter(t *testing.T, address string) *valueWriter {
 	res, err := req.RequestWith(t.Context(), c)
 	must(t, err)
 	if code := res.Topics[0].ErrorCode; code != 0 {
-		t.Fatalf("CreateTopics was answered with %d", code)
+		t.Fatalf("CreateTopics returned error %d", code)
 	}
 	return &valueWriter{t: t, client: c}
 }

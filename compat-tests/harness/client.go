@@ -120,7 +120,7 @@ func (r Client) CreateTopic(name string, configs ...string) {
 // AwaitLeader waits until clients can use the topic: Apache Kafka responds before it has applied its metadata.
 func (r Client) AwaitLeader(topic string) {
 	r.T.Helper()
-	Eventually(r.T, Timeout, "the leader of "+topic+" answers", func() bool {
+	Eventually(r.T, Timeout, "the leader of "+topic+" responds", func() bool {
 		_, code := r.ListOffset(topic, -1)
 		return code == 0
 	})
@@ -189,7 +189,7 @@ func (r Client) DeleteRecords(topic string, offset int64) {
 	got := Call[*kmsg.DeleteRecordsResponse](r, req).Topics[0].Partitions[0]
 	Must(r.T, kerr.ErrorForCode(got.ErrorCode))
 	if got.LowWatermark != offset {
-		r.T.Fatalf("DeleteRecords answers low watermark %d, want %d", got.LowWatermark, offset)
+		r.T.Fatalf("DeleteRecords returned low watermark %d, want %d", got.LowWatermark, offset)
 	}
 }
 
@@ -373,7 +373,7 @@ func CreateTopics(t *testing.T, ctx context.Context, client *kgo.Client, names .
 	Must(t, err)
 	for _, topic := range resp.Topics {
 		if topic.ErrorCode != 0 {
-			t.Fatalf("topic %s is refused with %d", topic.Topic, topic.ErrorCode)
+			t.Fatalf("topic %s is rejected with %d", topic.Topic, topic.ErrorCode)
 		}
 	}
 }

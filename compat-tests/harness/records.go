@@ -118,7 +118,7 @@ func (w *Writer) Run(ctx context.Context, t *testing.T, bootstrap string) {
 		r := &kgo.Record{Topic: w.Topic, Partition: int32(i % 3), Value: fmt.Appendf(nil, "%d-%08d", i%3, i)}
 		client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
 			if err != nil {
-				t.Errorf("%s: %s was refused: %v", w.Topic, r.Value, err)
+				t.Errorf("%s: %s was rejected: %v", w.Topic, r.Value, err)
 				return
 			}
 			w.Mu.Lock()

@@ -40,7 +40,7 @@ func DialFromOtherHost(address string) (net.Conn, error) {
 // ProbeOutcome sends Probe on a new connection and returns what happened in one word.
 func ProbeOutcome(nc net.Conn, err error) string {
 	if err != nil {
-		return "refused"
+		return "rejected"
 	}
 	nc.SetDeadline(time.Now().Add(Moment))
 	if _, err := nc.Write(Probe); err != nil {
@@ -49,7 +49,7 @@ func ProbeOutcome(nc net.Conn, err error) string {
 	if _, err := io.ReadFull(nc, make([]byte, 8)); err != nil {
 		return Either(os.IsTimeout(err), "waits", "closed")
 	}
-	return "answered"
+	return "accepted"
 }
 
 // The helpers below build requests by hand, including ones that a client library would never send.

@@ -81,7 +81,7 @@ func launch(marker, name string, args ...string) (*Process, error) {
 	mu.Lock()
 	if ended {
 		mu.Unlock()
-		return nil, errors.New("it was told to end")
+		return nil, errors.New("the process was stopped")
 	}
 	err := p.cmd.Start()
 	if err == nil {

@@ -57,7 +57,7 @@ func (g *Golden) Save(dir string) error {
 func (g *Golden) Has(all []*scenario.Instance, only string) error {
 	for _, inst := range all {
 		if (only == "" || matches(only, inst.Name)) && g.Transcripts[inst.Name] == nil {
-			return fmt.Errorf("%s has no recorded answer: make oracle UPDATE=1 asks for it", inst.Name)
+			return fmt.Errorf("%s has no recorded response: record it with make oracle UPDATE=1", inst.Name)
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func LoadGolden(dir string) (*Golden, error) {
 		}
 	}
 	if len(g.Transcripts) == 0 {
-		return nil, fmt.Errorf("no answers are recorded in %s: compat record makes them", dir)
+		return nil, fmt.Errorf("no responses are recorded in %s: run compat record", dir)
 	}
 	return g, nil
 }

@@ -20,7 +20,7 @@ type Source interface {
 func (g *Golden) Run(inst *scenario.Instance) (*Transcript, error) {
 	t := g.Transcripts[inst.Name]
 	if t == nil {
-		return nil, fmt.Errorf("%s has no recorded answer: compat record makes them", inst.Name)
+		return nil, fmt.Errorf("%s has no recorded response: run compat record", inst.Name)
 	}
 	return t, nil
 }

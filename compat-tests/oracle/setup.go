@@ -49,7 +49,7 @@ func (s *Side) Probe() error {
 		return fmt.Errorf("%s does not speak Kafka's protocol: %w", where, err)
 	}
 	if response["ErrorCode"] != int64(0) {
-		return fmt.Errorf("%s answers ApiVersions with error %v", where, response["ErrorCode"])
+		return fmt.Errorf("%s responds to ApiVersions with error %v", where, response["ErrorCode"])
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (t *scenarioRun) produce(s *scenario.Step) error {
 		return err
 	}
 	if code, _ := scenario.Get(response, "Responses[0].PartitionResponses[0].ErrorCode"); code != int64(0) {
-		return fmt.Errorf("produce is refused: %s", wire.JSON(response))
+		return fmt.Errorf("produce is rejected: %s", wire.JSON(response))
 	}
 	return nil
 }

@@ -287,7 +287,7 @@ func (t *scenarioRun) ask(s *scenario.Step, c *channel) error {
 
 func (t *scenarioRun) receive(s *scenario.Step, c *channel) error {
 	if len(c.pending) == 0 {
-		return fmt.Errorf("no request waits for its answer")
+		return fmt.Errorf("no request is waiting for a response")
 	}
 	w := c.pending[0]
 	c.pending = c.pending[1:]
@@ -348,7 +348,7 @@ func (t *scenarioRun) filter(s *scenario.Step, reply *Reply) error {
 func (t *scenarioRun) finish(s *scenario.Step, reply *Reply) error {
 	if reply.Effect != wire.Responded {
 		for _, c := range s.Captures {
-			return fmt.Errorf("%s: no answer to take $%s from", reply.Effect, c.Name)
+			return fmt.Errorf("%s: no response to take $%s from", reply.Effect, c.Name)
 		}
 		return nil
 	}

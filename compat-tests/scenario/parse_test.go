@@ -24,7 +24,7 @@ func TestParseErrorsHaveLineAndReason(t *testing.T) {
 	} {
 		_, err := Parse("x.txt", text)
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q\n is refused with %v\n instead of %s", text, err, want)
+			t.Errorf("%q\n is rejected with %v\n instead of %s", text, err, want)
 		}
 	}
 }

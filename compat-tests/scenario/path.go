@@ -40,7 +40,7 @@ func Get(v any, path string) (any, error) {
 		}
 	})
 	if len(found) == 0 {
-		return nil, fmt.Errorf("the answer has no %s", path)
+		return nil, fmt.Errorf("the response has no %s", path)
 	}
 	return found[0], nil
 }

@@ -259,7 +259,7 @@ func (p *process) close(ctx context.Context) error {
 	}
 	err := p.cmd.Wait()
 	for _, done := range p.waiting {
-		done(-1, errors.New("the producer ended without an answer"))
+		done(-1, errors.New("the producer exited without a response"))
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %.2000s", err, p.errors.String())

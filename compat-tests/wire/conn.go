@@ -87,7 +87,7 @@ func (c *Conn) Receive(within time.Duration) (frame []byte, effect string, err e
 	}
 	n := binary.BigEndian.Uint32(size[:])
 	if n > maxResponseBytes {
-		return nil, "", fmt.Errorf("an answer of %d bytes was announced: this is not Kafka's protocol", n)
+		return nil, "", fmt.Errorf("a response of %d bytes was announced: this is not Kafka's protocol", n)
 	}
 	frame = make([]byte, n)
 	c.c.SetReadDeadline(time.Now().Add(20 * time.Second))

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-var errShort = errors.New("the answer ends inside a field")
+var errShort = errors.New("the response ends inside a field")
 
 // Decode decodes the body of a response. Tags that the schema does not have are in "_tags", bytes after the end in
 // "_rest".

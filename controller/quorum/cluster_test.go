@@ -316,7 +316,7 @@ func (c *cluster) apply(m *member, w Write) {
 				c.fail("member %d wrote a batch at %d behind its log end %d", m.id, batch.BaseOffset(), d.end())
 			}
 			if !batch.VerifyCRC() {
-				c.fail("member %d wrote a damaged batch at %d", m.id, batch.BaseOffset())
+				c.fail("member %d wrote a corrupt batch at %d", m.id, batch.BaseOffset())
 			}
 			if n := len(d.batches); (n == 0 && d.start == 0 || n > 0 && d.batches[n-1].PartitionLeaderEpoch() != batch.PartitionLeaderEpoch()) &&
 				controlType(batch) != record.ControlLeaderChange {

@@ -45,7 +45,7 @@ func TestFetchResponseAboutAnEarlierLogEndIsIgnored(t *testing.T) {
 	require.EqualValues(t, 10, core.log.End)
 	require.False(t, core.conflictsWith(2))
 	core.onFetchResponse(core.fetchRequest().(*kmsg.FetchRequest), resp)
-	require.True(t, core.conflictsWith(2), "an answer to this log end counts")
+	require.True(t, core.conflictsWith(2), "a response for this log end offset counts")
 }
 
 // FuzzRequests sends requests and responses with any content to a leader and a follower. They must not panic or change

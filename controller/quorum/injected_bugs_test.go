@@ -21,7 +21,7 @@ func TestEveryInjectedBugIsDetected(t *testing.T) {
 // noticedBy names the test for each injected bug that the simulation without disk faults does not detect.
 var noticedBy = map[string]string{
 	"a listener gets records of another leader before it hears of it":               "ConcurrentUse",
-	"a slow listener is not told that this node had lost the leadership between":    "ConcurrentUse",
+	"a slow listener is not notified that this node lost the leadership in between": "ConcurrentUse",
 	"rule 9: a Fetch waits as long as the follower asks":                            "Scripts",
 	"rule 10: the voters change before a record of the leader's epoch is committed": "Scripts",
 
@@ -45,7 +45,7 @@ var injectedBugs = []inject.Edit{
 	{"rule 1: a vote is not stored", "controller/quorum/vote.go",
 		`c.elect(ElectionState{Epoch: c.state.Epoch, LeaderID: c.state.LeaderID, Voted: to})`,
 		`c.elect(ElectionState{Epoch: c.state.Epoch, LeaderID: c.state.LeaderID, Voted: to}); if INJECTED { c.dirty = false }`},
-	{"rule 1: a node answers before a batch is on its disk", "controller/quorum/core.go",
+	{"rule 1: a node responds before a batch is on its disk", "controller/quorum/core.go",
 		`c.write(Write{Kind: SyncLog})`, `if !INJECTED { c.write(Write{Kind: SyncLog}) }`},
 	{"rule 2: a node that knows the leader of an epoch still votes in that epoch", "controller/quorum/follower.go",
 		`return preVote && (!f.fetched ||`,
@@ -128,6 +128,6 @@ var injectedBugs = []inject.Edit{
 		`ok && at == p.listed &&`, `!INJECTED && ok && at == p.listed &&`},
 	{"a listener gets records of another leader before it hears of it", "controller/quorum/delivery.go",
 		"n.notifyLeader(s, lead)\n\t\tif err", "if !INJECTED { n.notifyLeader(s, lead) }\n\t\tif err"},
-	{"a slow listener is not told that this node had lost the leadership between", "controller/quorum/delivery.go",
+	{"a slow listener is not notified that this node lost the leadership in between", "controller/quorum/delivery.go",
 		`if s.notified.id != lead.id {`, `if INJECTED || s.notified.id != lead.id {`},
 }

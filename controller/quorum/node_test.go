@@ -450,7 +450,7 @@ func TestCorruptDirectoryIsRejected(t *testing.T) {
 			_, err = f.WriteAt([]byte("x"), size-3)
 			require.NoError(t, err)
 		}, []string{partition, "checksum"}},
-		"snapshot damaged": {func(t *testing.T, mem *vfs.Mem) {
+		"snapshot corrupt": {func(t *testing.T, mem *vfs.Mem) {
 			f, err := mem.OpenFile(path.Join(partition, "00000000000000000005-0000000001.checkpoint"), 2, 0)
 			require.NoError(t, err)
 			_, err = f.WriteAt([]byte("x"), 70)

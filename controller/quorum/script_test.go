@@ -158,7 +158,7 @@ func (c *script) run(t *testing.T, d *datadriven.TestData) string {
 			}
 		}
 		if p := c.propose(ms[0], values...); p.Err != nil {
-			c.note("refused: %v", p.Err)
+			c.note("rejected: %v", p.Err)
 		} else {
 			c.note("last offset %d", p.LastOffset)
 		}

@@ -294,7 +294,7 @@ func (s *sim) turn() {
 	case next != nil:
 		s.take(next)
 		if s.lines != nil {
-			s.note("%v %d to %d: %s, answered %t, failed %t", s.now.Sub(epochZero), next.sender(), next.receiver(), protocol.NameOf(next.req.Key()), next.resp != nil, next.failed)
+			s.note("%v %d to %d: %s, responded %t, failed %t", s.now.Sub(epochZero), next.sender(), next.receiver(), protocol.NameOf(next.req.Key()), next.resp != nil, next.failed)
 		}
 		if s.cut[[2]int32{next.sender(), next.receiver()}] && !next.failed {
 			return

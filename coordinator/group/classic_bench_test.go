@@ -58,7 +58,7 @@ func BenchmarkClassicRound(b *testing.B) {
 	}
 	round()
 	if responded != 2*members || g.state != stateStable {
-		b.Fatal(fmt.Sprint(responded, " answers, ", g.state))
+		b.Fatal(fmt.Sprint(responded, " responses, ", g.state))
 	}
 	b.ReportAllocs()
 	for b.Loop() {

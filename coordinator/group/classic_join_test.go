@@ -30,7 +30,7 @@ func TestClassicMembersJoinSyncHeartbeatLeave(t *testing.T) {
 	require.Equal(t, a, respB.LeaderID)
 	require.Equal(t, "consumer", *respB.ProtocolType)
 	require.Equal(t, "range", *respB.Protocol)
-	require.Empty(t, respB.Members, "only the leader is told the members")
+	require.Empty(t, respB.Members, "only the leader receives the member list")
 	want := []string{a, b}
 	slices.Sort(want)
 	require.Equal(t, want, memberIDs(respA))
@@ -44,7 +44,7 @@ func TestClassicMembersJoinSyncHeartbeatLeave(t *testing.T) {
 	require.Equal(t, "for b", string(r.synced(syncB).MemberAssignment))
 	require.Equal(t, "range", *r.synced(syncB).Protocol)
 	require.Equal(t, "Stable", r.stateName())
-	require.Equal(t, "for b", string(r.synced(r.sync(b, 1, nil)).MemberAssignment), "a lost answer is given again")
+	require.Equal(t, "for b", string(r.synced(r.sync(b, 1, nil)).MemberAssignment), "a lost response is sent again")
 
 	require.Nil(t, r.heartbeat(b, 1))
 	require.Equal(t, kerr.IllegalGeneration, r.heartbeat(b, 0))
@@ -141,7 +141,7 @@ func TestClassicJoinRejections(t *testing.T) {
 	rejected(kerr.UnknownMemberID, "m", "m")
 	require.Equal(t, "Dead", r.stateName(), "a member id does not found a group")
 	rejected(kerr.InconsistentGroupProtocol, "", "", empty)
-	require.Equal(t, "Empty", r.stateName(), "but a refused newcomer does, as in Kafka")
+	require.Equal(t, "Empty", r.stateName(), "but a rejected new member does, as in Kafka")
 	rejected(kerr.InconsistentGroupProtocol, "", "", kind(""))
 	rejected(kerr.UnknownMemberID, "m", "m")
 
@@ -200,7 +200,7 @@ func TestClassicJoinAgain(t *testing.T) {
 	joinA, joinB := r.join(a), r.join(b)
 	r.advance(6 * time.Second)
 	require.Equal(t, "CompletingRebalance", r.stateName())
-	require.Equal(t, r.joined(joinA), r.joined(r.join(a)), "the answer was lost")
+	require.Equal(t, r.joined(joinA), r.joined(r.join(a)), "the response was lost")
 	require.Equal(t, r.joined(joinB), r.joined(r.join(b)))
 	require.Equal(t, "CompletingRebalance", r.stateName())
 	r.settleGeneration(a, 1, []string{a, b})

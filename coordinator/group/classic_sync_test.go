@@ -70,7 +70,7 @@ func TestClassicLeaderAssignsToMembersOnly(t *testing.T) {
 	lead := r.sync(members[0], 1, map[string]string{members[0]: "x", "stranger": "y"})
 	require.Equal(t, "x", string(r.synced(lead).MemberAssignment))
 	require.Empty(t, r.synced(follower).MemberAssignment)
-	require.Empty(t, r.synced(r.sync(members[2], 1, nil)).MemberAssignment, "a late sync of a stable group is answered at once")
+	require.Empty(t, r.synced(r.sync(members[2], 1, nil)).MemberAssignment, "a late sync of a stable group gets its response at once")
 	written := r.state.groups["g"].(*classicGroup).written
 	require.Equal(t, "range", *written.Protocol)
 	require.Equal(t, members[0], *written.Leader)

@@ -118,7 +118,7 @@ func (s *storm) ask(request func(context.Context)) {
 	defer cancel()
 	request(ctx)
 	if ctx.Err() != nil {
-		s.t.Error("a request was not answered")
+		s.t.Error("a request got no response")
 	}
 }
 

@@ -153,7 +153,7 @@ func (c *consumerClient) mustFail(change func(*kmsg.ConsumerGroupHeartbeatReques
 	before, records := c.r.state.hard(), len(c.r.log)
 	resp := c.send(req)
 	require.NotZero(c.r.t, resp.ErrorCode)
-	require.Equal(c.r.t, before, c.r.state.hard(), "a refusal changed something")
+	require.Equal(c.r.t, before, c.r.state.hard(), "a rejected request changed something")
 	require.Len(c.r.t, c.r.log, records)
 	return resp.ErrorCode, text(resp.ErrorMessage)
 }

@@ -312,7 +312,7 @@ func TestFailedUpgradeLeavesNoTrace(t *testing.T) {
 	c := r.ask(func(s *State, t coordinator.Turn) coordinator.Result {
 		return s.consumerHeartbeat(t, r.by, m.request())
 	})
-	require.Nil(t, c.resp, "the shard answers with what the log said")
+	require.Nil(t, c.resp, "the shard responds with the log's error")
 	require.Equal(t, before, r.state.hard())
 	r.parked(waiting)
 }

@@ -42,7 +42,7 @@ func TestCommitsOfMembersByState(t *testing.T) {
 		assert.Equal(t, stale, r.commitMember(members[0], generation+1), "a generation to come in %s", state)
 		assert.Equal(t, stranger, r.commitMember("stranger", generation), "a stranger in %s", state)
 		assert.Equal(t, simple, r.commitMember("", -1), "a simple consumer in %s", state)
-		assert.Equal(t, written, len(r.log), "what is refused is not stored")
+		assert.Equal(t, written, len(r.log), "what is rejected is not stored")
 	}
 	check("Stable", nil, kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.UnknownMemberID)
 	first := r.join(members[0], subscribes("t", "u"))

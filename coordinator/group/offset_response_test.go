@@ -19,6 +19,6 @@ func TestFetchedOffsetsAreNotChangedByALaterCommit(t *testing.T) {
 	result := r.fetchGroup(8, false, &g)
 	commit("second")
 	if got := *result.Topics[0].Partitions[0].Metadata; got != "first" {
-		t.Fatalf("the answer has become %q", got)
+		t.Fatalf("the response has become %q", got)
 	}
 }

@@ -166,7 +166,7 @@ func TestRejectedCommitChangesNothing(t *testing.T) {
 	r.appendErr = kerr.CoordinatorNotAvailable
 	req := commitOf(9, "g", map[string]map[int32]int64{"a": {0: 9}})
 	c := r.ask(func(s *State, t coordinator.Turn) coordinator.Result { return s.offsetCommit(t, req, nil) })
-	assert.Nil(t, c.resp, "the framework answers by the request's refusal")
+	assert.Nil(t, c.resp, "the framework sends the request's error response")
 	assert.Equal(t, map[string]string{"a-0": `7 epoch 4 ""`}, r.fetch(true, "g"))
 	assert.Equal(t, map[string]int16{"a-0": 15}, codesOf(commitResponse(req, 15)))
 }

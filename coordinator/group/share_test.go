@@ -178,7 +178,7 @@ func (s shareStorm) blow(d time.Duration) {
 	s.stop, cancel = context.WithTimeout(s.t.Context(), d)
 	defer cancel()
 	// Without this, a request that never gets a response would hang the test: the coordinator's timers keep its clock running.
-	defer time.AfterFunc(time.Hour, func() { panic("a request is never answered") }).Stop()
+	defer time.AfterFunc(time.Hour, func() { panic("a request never gets a response") }).Stop()
 	var held sync.Map // *shareClient → its partitions
 	unreliable := func(name string, p sharestate.Partition) error {
 		for _, has := range held.Range {

@@ -184,7 +184,7 @@ func TestAStreamsGroupSettlesWhicheverResponseIsLost(t *testing.T) {
 			require.Zero(t, threads[i%2].beat().ErrorCode)
 		}
 		for _, s := range threads {
-			require.Len(t, s.tasks()[task.Active], 2, "answer %d", lost)
+			require.Len(t, s.tasks()[task.Active], 2, "response %d", lost)
 			require.Nil(t, s.beat().ActiveTasks)
 		}
 	}

@@ -282,7 +282,7 @@ func (p *producer) end(commit bool) *call {
 // ended processes the response to EndTxn, and the epoch in it.
 func (p *producer) ended(c *call) int16 {
 	p.t.Helper()
-	require.NotNil(p.t, c.resp, "EndTxn is not answered")
+	require.NotNil(p.t, c.resp, "EndTxn got no response")
 	resp := c.resp.(*kmsg.EndTxnResponse)
 	if resp.ErrorCode == 0 && !p.old {
 		p.id, p.epoch = resp.ProducerID, resp.ProducerEpoch

@@ -116,7 +116,7 @@ func TestAProducerMayRetryInitProducerID(t *testing.T) {
 	lost := *p
 	require.Zero(t, p.initialize(true))
 	require.Equal(t, int16(1), p.epoch)
-	require.Zero(t, lost.initialize(true), "it did not get the answer")
+	require.Zero(t, lost.initialize(true), "it did not get the response")
 	require.Equal(t, int16(1), lost.epoch)
 	require.Zero(t, p.initialize(false), "another one starts")
 	require.Equal(t, kerr.ProducerFenced.Code, lost.initialize(true))

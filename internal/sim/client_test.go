@@ -78,7 +78,7 @@ func (c *producer) send(n *node, p *replica.Partition, b batch) bool {
 	epoch := p.State().LeaderEpoch
 	a, err := p.Append(c.records(b, c.id), replica.AcksAll, storage.AppendOptions{Origin: record.Client})
 	if err != nil {
-		c.logf("broker %d refuses %d for partition %d: %v", n.id, b.value, c.partition, err)
+		c.logf("broker %d rejects %d for partition %d: %v", n.id, b.value, c.partition, err)
 	}
 	switch {
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber), errors.Is(err, kerr.UnknownProducerID):

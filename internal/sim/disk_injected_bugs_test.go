@@ -62,7 +62,7 @@ var diskBugs = []diskBug{
 	// The lifecycle.
 	{"a replica whose directory was removed from log.dirs stays eligible and is not created again", "stop,outage,remove-drive", [][3]string{everyStopIsClean,
 		{"controller/recovery.go", `if !r.Incomplete || p == nil`, `if INJECTED || !r.Incomplete || p == nil`}}},
-	{"the stale copy of a move takes over because its directory is the assigned one", "kill,crash,move,produce-burst", [][3]string{shortIsComplete,
+	{"the stale copy of a move is promoted because its directory is the assigned one", "kill,crash,move,produce-burst", [][3]string{shortIsComplete,
 		{decideFile, `for i, c := range s.Logs {`, `for i, c := range s.Logs { if INJECTED && !s.any(func(c Log) bool { return c.Serving }) && c.Future && s.usable(c) && s.assigned(c) { return &s.Logs[i] };`}}},
 	{"the half-made copy of a move becomes the replica when its source is missing", "stop,outage,move,produce-burst,remove-drive", [][3]string{shortIsComplete, everyStopIsClean}},
 	{"the old log of a moved replica wins over the new one", "stop,move,backup,restore-drive,restore-partition", [][3]string{{decideFile,
@@ -74,7 +74,7 @@ var diskBugs = []diskBug{
 		{"storage/log.go", `if have != id {`, `if INJECTED { l.topicID.Store(&id) } else if have != id {`}}},
 	{"it is forgotten that a log is missing", "stop,outage,remove-partition", [][3]string{{"storage/logdir/scan.go",
 		`d.SetLoss(tp, Loss(end))`, `if !INJECTED { d.SetLoss(tp, Loss(end)) }`}, everyStopIsClean}},
-	{"a damaged log is truncated and then counts as complete", "stop,outage,backup,restore-partition,remove-segment", [][3]string{{"storage/store_open.go",
+	{"a corrupt log is truncated and then counts as complete", "stop,outage,backup,restore-partition,remove-segment", [][3]string{{"storage/store_open.go",
 		`l.Dir().SetLoss(l.tp, logdir.Loss(was.recoveryPoint))`, `if !INJECTED { l.Dir().SetLoss(l.tp, logdir.Loss(was.recoveryPoint)) }`}}},
 	{"a directory that is removed at run time goes unnoticed", "unlink-partition", [][3]string{{"storage/log.go",
 		`func (l *Log) checkPresent() {`, `func (l *Log) checkPresent() { if INJECTED { return };`}}},

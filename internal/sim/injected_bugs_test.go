@@ -33,7 +33,7 @@ var injectedBugs = []inject.Edit{
 	{"a follower of a new leader truncates to its high watermark instead of where the epochs differ", "broker/replica/partition.go",
 		"p.followers = nil\n\t\tp.progressMu.Unlock()\n\t\tp.state.Store(st)\n\t\treturn nil",
 		"p.followers = nil\n\t\tp.progressMu.Unlock()\n\t\tp.state.Store(st)\n\t\tif INJECTED && r.leaderEpoch > old.LeaderEpoch { return p.log.TruncateTo(p.log.HighWatermark()) }\n\t\treturn nil"},
-	{"a follower trusts the high watermark of a response that tells it to truncate", "broker/replica/follow.go",
+	{"a follower trusts the high watermark of a response that makes it truncate", "broker/replica/follow.go",
 		`return false, p.log.TruncateTo(p.commonEnd(f.Diverging))`,
 		`err := p.log.TruncateTo(p.commonEnd(f.Diverging)); if INJECTED { p.log.UpdateHighWatermark(f.HighWatermark) }; return false, err`},
 	{"a follower applies a response to a position that its log has left since", "broker/replica/follow.go",
@@ -74,7 +74,7 @@ var injectedBugs = []inject.Edit{
 }
 
 var transactionBugs = []inject.Edit{
-	{"EndTxn is answered before the decision is committed", "coordinator/transaction/end.go",
+	{"EndTxn responds before the decision is committed", "coordinator/transaction/end.go",
 		`x.asker, x.pendingResponse = t.Token, resp; return coordinator.Result{} }`,
 		`x.asker, x.pendingResponse = t.Token, resp; if INJECTED { return x.respondToEnd(true) }; return coordinator.Result{} }`},
 	{"markers are sent before the decision is committed", "coordinator/transaction/end.go",
@@ -87,7 +87,7 @@ var transactionBugs = []inject.Edit{
 		`case x.status().ending():`, `case !INJECTED && x.status().ending():`},
 	{"a partition without a leader gets no marker", "coordinator/transaction/markers.go",
 		`if leader == metadata.NoLeader {`, `if INJECTED && leader == metadata.NoLeader { part.left -= len(list); continue }; if leader == metadata.NoLeader {`},
-	{"timeouts are not watched any more after the log has refused a record", "coordinator/transaction/add_partitions.go",
+	{"timeouts are not watched any more after the log has rejected a record", "coordinator/transaction/add_partitions.go",
 		`r.Then = func() coordinator.Result { return`, `if INJECTED { r.Timers = s.watchTimeouts(t.Now); return r }; r.Then = func() coordinator.Result { return`},
 	{"a marker of an old coordinator is accepted", "storage/producer/check.go",
 		`p.coordinatorEpoch > coordinatorEpoch`, `!INJECTED && p.coordinatorEpoch > coordinatorEpoch`},

@@ -253,7 +253,7 @@ func (x *transactions) balance() {
 	none := [accounts]int32{}
 	for _, t := range x.all {
 		if t.seen != t.planned && (t.committed || t.seen != none) {
-			x.fail("transaction %d of %s: consumers got %d of its records, %d were written; commit answered: %t", t.number, t.id, t.seen, t.planned, t.committed)
+			x.fail("transaction %d of %s: consumers got %d of its records, %d were written; commit acknowledged: %t", t.number, t.id, t.seen, t.planned, t.committed)
 		}
 	}
 	for k := range names {

@@ -99,7 +99,7 @@ func (w *world) commit(n int) {
 func (w *world) failover() {
 	m := &w.meta
 	kept := w.rng.IntN(len(m.batches) + 1)
-	w.logf("another controller takes over; %d of %d uncommitted decisions stay", kept, len(m.batches))
+	w.logf("controller failover; %d of %d uncommitted decisions stay", kept, len(m.batches))
 	lost := m.waiting
 	m.waiting = nil
 	w.commit(kept)

@@ -234,7 +234,7 @@ func (x *transactions) heal() {
 func (x *transactions) unfinished() string {
 	for k, n := range x.running {
 		if n > 0 {
-			return fmt.Sprintf("a producer of p%d waits for an answer", k)
+			return fmt.Sprintf("a producer of p%d waits for a response", k)
 		}
 	}
 	for _, n := range x.nodes {

@@ -280,7 +280,7 @@ func (w *world) misfortune(n *node, i int32) {
 		}
 	case 3:
 		if n.up && w.mayEnd() {
-			w.logf("broker %d is told to stop", n.id)
+			w.logf("broker %d begins to shut down", n.id)
 			n.leaving = true
 		}
 	case 4:

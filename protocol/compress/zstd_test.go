@@ -31,7 +31,7 @@ func TestZstdFramesWithoutTheirSizeDecodeAtEveryLength(t *testing.T) {
 		require.NoError(t, w.Close())
 		for _, capacity := range []int{0, n / 2, n, n + 1<<20} {
 			got, err := codecs.Decompress(make([]byte, 0, capacity), Zstd, frame.Bytes(), 0)
-			require.NoError(t, err, "%d bytes into room for %d", n, capacity)
+			require.NoError(t, err, "%d bytes into a capacity of %d", n, capacity)
 			require.True(t, bytes.Equal(text[:n], got))
 		}
 		if n > 1 {

@@ -65,7 +65,7 @@ func TestNodesAuthenticateToEachOtherByPlainAndScram(t *testing.T) {
 	}
 }
 
-// Whoever does not log in learns nothing about which users there are, and nothing secret is in what a log may show.
+// An unauthenticated client cannot learn which users exist, and the error that may be logged contains no secret.
 func TestUnknownUsersAndWrongPasswordsGetTheSameResponse(t *testing.T) {
 	plain := newPlain(map[string]Secret{"alice": Hide("alice-secret")})
 	sha256 := newScram(Scrams[0], testNode(t), nil)

@@ -91,7 +91,7 @@ func TestScramRejectsMessagesOfAnotherExchange(t *testing.T) {
 	s = m.Start()
 	require.NoError(t, scramExchange(t, s, func(_ int, s string) string { return s }))
 	_, _, err = s.Next(context.Background(), []byte(recorded[0]))
-	require.Error(t, err, "a login can't be continued")
+	require.Error(t, err, "a finished exchange cannot be continued")
 }
 
 // A name without a credential gets a challenge that looks like those of others, and the same one each time.
@@ -171,12 +171,12 @@ func FuzzScram(f *testing.F) {
 		s := m.Start()
 		if _, identity, err := s.Next(context.Background(), []byte(first)); err != nil || identity != nil {
 			if identity != nil {
-				t.Fatal("logged in by a name")
+				t.Fatal("authenticated with only a name")
 			}
 			return
 		}
 		if _, identity, err := s.Next(context.Background(), []byte(final)); err == nil || identity != nil {
-			t.Fatal("logged in without a password")
+			t.Fatal("authenticated without a password")
 		}
 	})
 }
@@ -196,7 +196,7 @@ func benchmarkRejected(b *testing.B, user string) {
 		}
 		nonce, _, _ := strings.Cut(string(response), ",")
 		if _, _, err := s.Next(context.Background(), []byte("c=biws,"+nonce+final)); err == nil {
-			b.Fatal("logged in")
+			b.Fatal("authenticated")
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestMappingRulesGiveTheNamesThatKafkaGives(t *testing.T) {
 		assert.Equal(t, want, got, "%q", asked)
 	})
 	for rule, rejected := range rejections {
-		assert.True(t, rejected, "%q is refused", rule)
+		assert.True(t, rejected, "%q is rejected", rule)
 	}
 	assert.Less(t, len(rejections), 100)
 }

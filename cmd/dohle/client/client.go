@@ -30,7 +30,7 @@ type Terminal struct {
 // server holds the flags that say which brokers a command connects to, and how.
 type server struct {
 	BootstrapServer string `short:"b" env:"KAFKA_BOOTSTRAP_SERVERS" default:"localhost:9092" placeholder:"HOST:PORT" help:"Any broker of the cluster, or several with commas between them."`
-	CommandConfig   string `placeholder:"PATH" help:"How to connect and log in: the properties file of a Java client or of Apache Kafka's tools, with security.protocol, ssl.truststore.location, sasl.jaas.config and others."`
+	CommandConfig   string `placeholder:"PATH" help:"How to connect and authenticate: the properties file of a Java client or of Apache Kafka's tools, with security.protocol, ssl.truststore.location, sasl.jaas.config and others."`
 }
 
 // requestTimeout is how long brokers have to respond.

@@ -36,7 +36,7 @@ final class Transactions {
       try {
         answer = answer(line.split(" "));
       } catch (Exception e) {
-        answer = refused(e) ? "refused" : "failed: " + String.valueOf(e).replace('\n', ' ');
+        answer = refused(e) ? "rejected" : "failed: " + String.valueOf(e).replace('\n', ' ');
       }
       System.out.println(answer);
     }

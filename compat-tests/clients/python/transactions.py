@@ -23,6 +23,6 @@ def run(open, read, refused):
                 answer = getattr(producers[name], command)(*rest)
             answer = " ".join(answer or ["ok"])
         except Exception as error:  # the answer says what it was
-            answer = "refused" if refused(error) else steps.failed(error)
+            answer = "rejected" if refused(error) else steps.failed(error)
         print(answer, flush=True)
     sys.exit(0)

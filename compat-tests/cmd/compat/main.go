@@ -99,7 +99,7 @@ func run(args []string) error {
 	set.StringVar(&f.a, "a", "kafka", "first side: kafka, kafka:VERSION, dohle, kfake, a path, or an address; with a controller: client,controller")
 	set.StringVar(&f.b, "b", "dohle", "second side")
 	set.StringVar(&f.scenarios, "scenarios", "scenarios", "folder of scenarios")
-	set.StringVar(&f.golden, "golden", "golden", "folder of recorded answers")
+	set.StringVar(&f.golden, "golden", "golden", "folder of recorded responses")
 	set.StringVar(&f.rows, "rows", "../docs/divergence.md", "known differences")
 	set.StringVar(&f.report, "report", "", "folder to write report.txt, .json and .html into")
 	set.StringVar(&f.only, "only", "", "pattern of the scenarios to run, such as 'fetch/*'")

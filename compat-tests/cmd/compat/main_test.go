@@ -136,7 +136,7 @@ func TestASideThatCannotBeTestedIsAClearError(t *testing.T) {
 		`"kafka dance" is no command`:                   {"kafka dance"},
 		"Metadata has no field Nope; it has Topics":     {"run", "-scenarios", bad},
 		"there is no scenario in":                       {"run", "-scenarios", t.TempDir()},
-		"no answers are recorded in":                    {"replay", "-golden", t.TempDir()},
+		"no responses are recorded in":                  {"replay", "-golden", t.TempDir()},
 		"does not speak Kafka's protocol":               {"run", "-a", l.Addr().String(), "-b", "kfake"},
 		"cannot be reached":                             {"run", "-a", "127.0.0.1:1", "-b", "kfake"},
 		"is neither kafka, kafka:VERSION, dohle, kfake": {"run", "-a", "kfka"},

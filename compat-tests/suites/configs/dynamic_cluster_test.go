@@ -22,7 +22,7 @@ var clusterConfigs = []struct {
 	name, scope, what string
 	see               func(c *dynamicCluster) string // before → with the value
 }{
-	{"num.replica.fetchers", "all brokers", "the connections over which 16 partitions are copied", func(c *dynamicCluster) string {
+	{"num.replica.fetchers", "all brokers", "the number of connections that replicate 16 partitions", func(c *dynamicCluster) string {
 		for i := range 16 {
 			c.CreateTopicOn(fmt.Sprint("copied-", i), 1, 2)
 		}
@@ -147,7 +147,7 @@ func (c *dynamicCluster) throttled(side, broker, replicas, rate string) string {
 				return "in sync soon"
 			}
 		}
-		return "still copied after five seconds"
+		return "not in sync after five seconds"
 	}
 	of, name := c.at(broker), side+broker+rate
 	limit := func(rate string) {

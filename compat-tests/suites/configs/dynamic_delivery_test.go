@@ -29,7 +29,7 @@ func deliveryConfigs() []dynamicConfig {
 	}
 	const rejected, written = "a rejected record", "a dead letter"
 	return []dynamicConfig{
-		{group: "share.auto.offset.reset", value: "earliest", what: "records from before the group", want: "3 delivered",
+		{group: "share.auto.offset.reset", value: "earliest", what: "records written before the group existed", want: "3 delivered",
 			see: func(b *dynamicBroker) string {
 				return b.queueOf(3, harness.Props{"share.auto.offset.reset": ""}).delivered()
 			}},
@@ -64,8 +64,8 @@ func deliveryConfigs() []dynamicConfig {
 		}},
 		{group: "errors.deadletterqueue.copy.record.enable", value: "true", what: rejected, see: letter("dlq.", enable, "true"), want: written + " with its value"},
 		{topic: enable, value: "true", what: rejected, see: letter("dlq.", enable, "false"), want: written},
-		{broker: "errors.deadletterqueue.topic.name.prefix", value: "dead.", what: rejected + ", to dead.…", see: letter("dead.", enable, "true"), want: written},
-		{broker: "errors.deadletterqueue.auto.create.topics.enable", value: "true", what: rejected + ", to a missing topic", see: letter("dlq."), want: written},
+		{broker: "errors.deadletterqueue.topic.name.prefix", value: "dead.", what: rejected + ", with a dead-letter topic named dead.…", see: letter("dead.", enable, "true"), want: written},
+		{broker: "errors.deadletterqueue.auto.create.topics.enable", value: "true", what: rejected + ", with a dead-letter topic that does not exist", see: letter("dlq."), want: written},
 	}
 }
 

@@ -18,7 +18,7 @@ var peerConfigs = []struct{ name, value, what, pattern string }{
 	{"sasl.kerberos.service.name", "other", "the service in a follower's ticket", `(kafka|other)..127`},
 	{"sasl.mechanism.inter.broker.protocol", "PLAIN", "how a follower authenticates", `(GSSAPI|PLAIN)`},
 	{"ssl.protocol", "TLSv1.2", "a follower's connection", `(TLS 1\.\d)`},
-	{"ssl.endpoint.identification.algorithm", "https", "a leader with the certificate of another host", `(trusted|turned down)`},
+	{"ssl.endpoint.identification.algorithm", "https", "a leader with the certificate of another host", `(trusted|rejected)`},
 }
 
 // A broker of each kind follows a leader whose advertised address is the test's, which sees how it connects.
@@ -98,7 +98,7 @@ func observeHandshake(t *testing.T, a *harness.Authority, at, to string) string 
 	defer nc.Close()
 	client := tls.Server(nc, a.TLSConfig("broker"))
 	if client.Handshake() != nil {
-		return "turned down"
+		return "rejected"
 	}
 	server, err := tls.Dial("tcp", to, a.TLSConfig(""))
 	harness.Must(t, err)

@@ -294,10 +294,10 @@ func connects(address func(*dynamicBroker) string) func(*dynamicBroker) string {
 	return func(b *dynamicBroker) string {
 		first, err := harness.DialFromOtherHost(address(b))
 		if err != nil {
-			return "refused"
+			return "rejected"
 		}
 		defer first.Close()
-		if what := harness.ProbeOutcome(first, nil); what != "answered" {
+		if what := harness.ProbeOutcome(first, nil); what != "accepted" {
 			return what
 		}
 		second, err := harness.DialFromOtherHost(address(b))
@@ -317,10 +317,10 @@ func crowd(b *dynamicBroker) string {
 	for range 30 {
 		nc, err := harness.DialFromOtherHost(b.extra)
 		if err != nil {
-			return "refused"
+			return "rejected"
 		}
 		defer nc.Close()
-		if harness.ProbeOutcome(nc, nil) != "answered" || time.Since(began) > harness.Moment {
+		if harness.ProbeOutcome(nc, nil) != "accepted" || time.Since(began) > harness.Moment {
 			return "they wait"
 		}
 	}

@@ -77,7 +77,7 @@ func TestDynamicConfigsTakeEffectOnRenewals(t *testing.T) {
 		for _, k := range keys {
 			on := func(side string) string { result, _ := seen.LoadOrStore(side+k.name, ""); return result.(string) }
 			results = append(results, dynamicResult{Key: k.name, Scope: "one broker", Kafka: on("kafka"), Dohle: on("dohle"),
-				Observed: fmt.Sprintf("when a follower that keeps connecting renews a %s of %d s, with %s → %s", kind, credentialLifetime, k.usual, k.value)})
+				Observed: fmt.Sprintf("how often a follower that keeps reconnecting renews a %s of %d s, with %s → %s", kind, credentialLifetime, k.usual, k.value)})
 		}
 	}
 	recordDynamic(t, results)

@@ -29,16 +29,16 @@ func securityConfigs() (keys []dynamicConfig) {
 			keys = append(keys, dynamicConfig{broker: key, scope: "per broker", value: values[key], with: values, what: what, see: see, want: want})
 		}
 	}
-	const shown, foreign = "the certificate of a connection", "a client with a certificate of another authority"
+	const shown, foreign = "the certificate of a connection", "a client with a certificate from another CA"
 	add("tls", shown, func(b *dynamicBroker) string { return certificate(b, b.encrypted) }, "the new one",
 		harness.Props{"ssl.keystore.location": "file:broker.jks", "ssl.keystore.type": "JKS", "ssl.keystore.password": "of-store", "ssl.key.password": "of-key"})
-	add("tls", foreign, func(b *dynamicBroker) string { return handshake(b, b.encrypted, "foreign", 0) }, "answered",
+	add("tls", foreign, func(b *dynamicBroker) string { return handshake(b, b.encrypted, "foreign", 0) }, "accepted",
 		harness.Props{"ssl.truststore.location": "file:foreign.p12", "ssl.truststore.type": "PKCS12", "ssl.truststore.password": "of-store"})
 	add("inline", shown, func(b *dynamicBroker) string { return certificate(b, b.inline) }, "the new one",
 		harness.Props{"ssl.keystore.key": "key:broker.pem", "ssl.keystore.certificate.chain": "certificates:broker.pem"})
-	add("inline", foreign, func(b *dynamicBroker) string { return handshake(b, b.inline, "foreign", 0) }, "answered", harness.Props{"ssl.truststore.certificates": "certificates:both.pem"})
+	add("inline", foreign, func(b *dynamicBroker) string { return handshake(b, b.inline, "foreign", 0) }, "accepted", harness.Props{"ssl.truststore.certificates": "certificates:both.pem"})
 	keys = append(keys,
-		dynamicConfig{broker: "ssl.enabled.protocols", scope: "per broker", value: "TLSv1.3", what: "TLS 1.2 at an open listener", see: afterRestart, want: "refused after a restart"},
+		dynamicConfig{broker: "ssl.enabled.protocols", scope: "per broker", value: "TLSv1.3", what: "TLS 1.2 at an open listener", see: afterRestart, want: "rejected after a restart"},
 		dynamicConfig{broker: "listener.name.tls.ssl.client.auth", scope: "per broker", value: "requested", rejected: "none", with: harness.Props{"max.connections": "1000"},
 			what: "values for an open listener, the second one together with max.connections"})
 
@@ -49,11 +49,11 @@ func securityConfigs() (keys []dynamicConfig) {
 		}
 	}
 	add("safe", "a client without a certificate, at a new listener", safe("", 0), "closed", harness.Props{"ssl.client.auth": "required"})
-	add("safe", "TLS 1.2 at a new listener", safe("alice", tls.VersionTLS12), "refused", harness.Props{"ssl.enabled.protocols": "TLSv1.3"})
-	add("safe", "another suite at a new listener", safe("alice", tls.VersionTLS12, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), "refused",
+	add("safe", "TLS 1.2 at a new listener", safe("alice", tls.VersionTLS12), "rejected", harness.Props{"ssl.enabled.protocols": "TLSv1.3"})
+	add("safe", "another cipher suite at a new listener", safe("alice", tls.VersionTLS12, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), "rejected",
 		harness.Props{"ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"})
 	for _, key := range []string{"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm", "ssl.secure.random.implementation"} {
-		keys = append(keys, dynamicConfig{broker: "listener.name.safe." + key, scope: "per broker", value: "Unknown", what: "a new listener, with a name that Java does not know",
+		keys = append(keys, dynamicConfig{broker: "listener.name.safe." + key, scope: "per broker", value: "Unknown", what: "a new listener, with a value that Java does not know",
 			see: opens, want: "stays closed", lacks: "P10"})
 	}
 
@@ -64,12 +64,12 @@ func securityConfigs() (keys []dynamicConfig) {
 		}
 	}
 	add("private", "authentication at a new listener", private(func(b *dynamicBroker) string {
-		return harness.Either(authenticates(b, "a-secret"), "authenticated", "refused")
+		return harness.Either(authenticates(b, "a-secret"), "authenticated", "rejected")
 	}), "authenticated", harness.Props{"sasl.enabled.mechanisms": "PLAIN",
 		"plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="a-secret";`})
-	add("private", "a principal that no rule is for, at a new listener", private(withTicket), "refused", harness.Props{"sasl.kerberos.principal.to.local.rules": "RULE:[1:$1](bob)s/bob/robert/"})
+	add("private", "a principal that matches no rule, at a new listener", private(withTicket), "rejected", harness.Props{"sasl.kerberos.principal.to.local.rules": "RULE:[1:$1](bob)s/bob/robert/"})
 	return append(keys, dynamicConfig{broker: "config.providers", value: "dir", with: harness.Props{"config.providers.dir.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider"},
-		what: "the password at a new listener, set at run time as `${dir:…}`", see: referredPassword, want: "what the file has", lacks: "C6"})
+		what: "the password at a new listener, set at run time as `${dir:…}`", see: referredPassword, want: "the file's content", lacks: "C6"})
 }
 
 func ofListener(name string, values harness.Props) harness.Props {
@@ -120,7 +120,7 @@ func afterRestart(b *dynamicBroker) string {
 	b.n.Stop(harness.Timeout)
 	b.start()
 	after := handshake(b, b.encrypted, "alice", tls.VersionTLS12)
-	return harness.Either(before == "answered" && after == "refused", "refused after a restart", after)
+	return harness.Either(before == "accepted" && after == "rejected", "rejected after a restart", after)
 }
 
 // handshake says what becomes of a request over TLS, of at most a version if that is not 0.
@@ -171,10 +171,10 @@ func referredPassword(b *dynamicBroker) string {
 	if authenticates(b, reference) {
 		return "the reference itself"
 	}
-	return harness.Either(authenticates(b, "a-secret"), "what the file has", "neither")
+	return harness.Either(authenticates(b, "a-secret"), "the file's content", "neither")
 }
 
-// authenticates reports whether alice can log in at the free port.
+// authenticates reports whether alice can authenticate at the free port.
 func authenticates(b *dynamicBroker, password string) bool {
 	client, err := kgo.NewClient(kgo.SeedBrokers(ofFree(b)), kgo.SASL(plain.Auth{User: "alice", Pass: password}.AsMechanism()))
 	harness.Must(b.T, err)
@@ -203,5 +203,5 @@ func withTicket(b *dynamicBroker) string {
 	harness.Must(b.T, client.Open(c))
 	defer client.Close()
 	_, err := client.ListGroups(&sarama.ListGroupsRequest{})
-	return harness.Either(err == nil, "authenticated", "refused")
+	return harness.Either(err == nil, "authenticated", "rejected")
 }

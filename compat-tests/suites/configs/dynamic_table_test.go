@@ -13,7 +13,7 @@ func dynamicConfigs() []dynamicConfig {
 	large, old, ahead := func() *harness.Batch { return harness.BatchOfSize(5000) }, func() *harness.Batch { return aged(time.Hour) }, func() *harness.Batch { return aged(-time.Minute) }
 	keys := []dynamicConfig{
 		// first, while there are few logs
-		{broker: "num.recovery.threads.per.data.dir", value: "4", what: "the logs of a directory that are flushed at a stop", see: closedAtOnce, want: "4 at a time"},
+		{broker: "num.recovery.threads.per.data.dir", value: "4", what: "how many logs of a directory are flushed concurrently at shutdown", see: closedAtOnce, want: "4 at a time"},
 
 		// what is accepted and how it is stored
 		{broker: "message.max.bytes", topic: "max.message.bytes", value: "2000", what: "a batch of 5,000 bytes", see: produced(large), want: "MESSAGE_TOO_LARGE"},
@@ -22,9 +22,9 @@ func dynamicConfigs() []dynamicConfig {
 		{broker: "compression.lz4.level", topic: "compression.lz4.level", value: "1", what: "the size of a stored batch", see: storedSize("lz4"), want: "another size"},
 		{broker: "compression.zstd.level", topic: "compression.zstd.level", value: "-1000", what: "the size of a stored batch", see: storedSize("zstd"), want: "another size"},
 		{broker: "max.decompressed.message.bytes", value: "1000", what: "a record of 5,000 bytes, compressed", see: produced(func() *harness.Batch { b := harness.BatchOfSize(5000); b.Attributes = harness.GzipCodec; return b }, "compression.type", "lz4"), want: "INVALID_RECORD"},
-		{broker: "log.message.timestamp.type", topic: "message.timestamp.type", value: "LogAppendTime", what: "the time of a record", see: timestampType, want: "the broker's time"},
-		{broker: "log.message.timestamp.before.max.ms", topic: "message.timestamp.before.max.ms", value: "1000", what: "a record from an hour ago", see: produced(old), want: "INVALID_TIMESTAMP"},
-		{broker: "log.message.timestamp.after.max.ms", topic: "message.timestamp.after.max.ms", value: "1000", what: "a record from a minute ahead", see: produced(ahead), want: "INVALID_TIMESTAMP"},
+		{broker: "log.message.timestamp.type", topic: "message.timestamp.type", value: "LogAppendTime", what: "the timestamp of a record", see: timestampType, want: "the broker's time"},
+		{broker: "log.message.timestamp.before.max.ms", topic: "message.timestamp.before.max.ms", value: "1000", what: "a timestamp one hour in the past", see: produced(old), want: "INVALID_TIMESTAMP"},
+		{broker: "log.message.timestamp.after.max.ms", topic: "message.timestamp.after.max.ms", value: "1000", what: "a timestamp one minute in the future", see: produced(ahead), want: "INVALID_TIMESTAMP"},
 
 		// segments
 		{broker: "log.segment.bytes", topic: "segment.bytes", value: "1048576", what: "two batches of 700 kB", see: segments(func() *harness.Batch { return harness.BatchOfSize(700_000) }, func() *harness.Batch { return harness.BatchOfSize(700_000) }), want: "a new segment"},
@@ -47,7 +47,7 @@ func dynamicConfigs() []dynamicConfig {
 		{broker: "log.cleaner.delete.retention.ms", topic: "delete.retention.ms", value: "0", what: "a tombstone", see: tombstones, want: "gone"},
 		{broker: "log.cleaner.dedupe.buffer.size", value: "2000000", what: "one compaction of 200,000 keys", see: immediateConfigs, want: "a part of them"},
 		{broker: "log.cleaner.io.buffer.load.factor", value: "0.3", what: "one compaction of 200,000 keys", see: immediateConfigs, want: "a part of them"},
-		{broker: "log.cleaner.threads", value: "2", what: "one compaction of 200,000 keys, with a thread's part of the buffer", see: immediateConfigs, want: "a part of them"},
+		{broker: "log.cleaner.threads", value: "2", what: "one compaction of 200,000 keys, with the buffer divided among the threads", see: immediateConfigs, want: "a part of them"},
 		{broker: "log.cleaner.io.buffer.size", value: "100000", what: "the largest read of a compaction", see: cleanerReads, want: "50000 bytes"},
 		{broker: "log.cleaner.backoff.ms", value: "3600000", what: "four records with one key", see: compacted(), want: "not compacted"},
 		{broker: "log.cleaner.io.max.bytes.per.second", value: "100", what: "four records with one key", see: compacted(), want: "not compacted"},
@@ -55,23 +55,23 @@ func dynamicConfigs() []dynamicConfig {
 		{broker: "replica.alter.log.dirs.io.max.bytes.per.second", value: "1000", what: "a replica of 4 MB moves to another log directory", see: moveDir, want: "still moving"},
 
 		// connections
-		{broker: "max.connections.per.ip", value: "1", what: "the second connection of an address", see: connects(ofExtra), want: "closed"},
-		{broker: "max.connections.per.ip.overrides", value: "127.0.0.2:1", what: "the second connection of an address", see: connects(ofExtra), want: "closed"},
+		{broker: "max.connections.per.ip", value: "1", what: "the second connection from an IP address", see: connects(ofExtra), want: "closed"},
+		{broker: "max.connections.per.ip.overrides", value: "127.0.0.2:1", what: "the second connection from an IP address", see: connects(ofExtra), want: "closed"},
 		{broker: "max.connections", value: "20", what: "30 connections", see: crowd, want: "they wait"},
 		{broker: "listener.name.extra.max.connections", value: "20", what: "30 connections", see: crowd, want: "they wait"},
 		{broker: "max.connection.creation.rate", value: "1", what: "30 connections", see: crowd, want: "they wait"},
 		{broker: "listener.name.extra.max.connection.creation.rate", value: "1", what: "30 connections", see: crowd, want: "they wait"},
-		{broker: "listeners", scope: "per broker", value: "{listeners},MORE://{free}", what: "a connection to one more listener", see: connects(ofFree), want: "answered"},
-		{broker: "listener.security.protocol.map", scope: "per broker", value: "{map},ANOTHER:PLAINTEXT", with: harness.Props{"listeners": "{listeners},ANOTHER://{free}"}, what: "a connection to a listener with another name", see: connects(ofFree), want: "answered"},
+		{broker: "listeners", scope: "per broker", value: "{listeners},MORE://{free}", what: "a connection to one more listener", see: connects(ofFree), want: "accepted"},
+		{broker: "listener.security.protocol.map", scope: "per broker", value: "{map},ANOTHER:PLAINTEXT", with: harness.Props{"listeners": "{listeners},ANOTHER://{free}"}, what: "a connection to a listener with another name", see: connects(ofFree), want: "accepted"},
 
 		// producers and transactions
 		{broker: "producer.id.expiration.ms", value: "1", what: "the state of a producer", see: producersAfter, want: "forgotten"},
-		{broker: "transaction.partition.verification.enable", value: "false", what: "a batch for a partition that its transaction lacks", see: unverified, want: "NONE"},
+		{broker: "transaction.partition.verification.enable", value: "false", what: "a batch for a partition that was not added to its transaction", see: unverified, want: "NONE"},
 
 		// metrics of clients
-		{subscription: "metrics", value: "org.apache.kafka.consumer.", what: "what a client is to push", see: subscribedTo("other"), want: "[org.apache.kafka.consumer. org.apache.kafka.producer.] every 300000 ms"},
-		{subscription: "interval.ms", value: "1000", what: "what a client is to push", see: subscribedTo("tried"), want: "[org.apache.kafka.producer.] every 1000 ms"},
-		{subscription: "match", value: "client_id=another", what: "what a client is to push", see: subscribedTo("tried"), want: "[] every 300000 ms"},
+		{subscription: "metrics", value: "org.apache.kafka.consumer.", what: "a client's metrics subscription", see: subscribedTo("other"), want: "[org.apache.kafka.consumer. org.apache.kafka.producer.] every 300000 ms"},
+		{subscription: "interval.ms", value: "1000", what: "a client's metrics subscription", see: subscribedTo("tried"), want: "[org.apache.kafka.producer.] every 1000 ms"},
+		{subscription: "match", value: "client_id=another", what: "a client's metrics subscription", see: subscribedTo("tried"), want: "[] every 300000 ms"},
 
 		// groups
 		{group: "share.heartbeat.interval.ms", value: "300", what: "the interval that is sent to a member", see: shareHeartbeats, want: "300 ms"},

@@ -218,7 +218,7 @@ func startupFailures() []startupFailure {
 		}},
 		{name: "meta.properties of a newer release", code: 1, want: []string{"{data}/meta.properties", "version 2", "newer"},
 			args: corrupt("meta.properties", "version=2\ncluster.id="+harness.ClusterID+"\nnode.id=1\n")},
-		{name: "meta.properties damaged", code: 1, want: []string{"{data}/meta.properties", "corrupt", "Restore"}, args: corrupt("meta.properties", "\x00\xff\x00")},
+		{name: "meta.properties corrupt", code: 1, want: []string{"{data}/meta.properties", "corrupt", "Restore"}, args: corrupt("meta.properties", "\x00\xff\x00")},
 		{name: "meta.properties empty", code: 1, want: []string{"{data}/meta.properties", "corrupt", "Restore"}, args: corrupt("meta.properties", "")},
 		{name: "meta.properties without a cluster", code: 1, want: []string{"{data}/meta.properties", "cluster.id"}, args: corrupt("meta.properties", "version=1\nnode.id=1\n")},
 		{name: "quorum-state cut", code: 1, want: []string{"quorum-state", "Restore"}, args: corrupt("__cluster_metadata-0/quorum-state", `{"leaderId":`)},
@@ -229,7 +229,7 @@ func startupFailures() []startupFailure {
 			newerMetadata(t, filepath.Join(s.data, "__cluster_metadata-0"))
 			return []string{"serve", s.file}
 		}},
-		{name: "the metadata log damaged", code: 1, want: []string{"{data}/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"}, args: func(t *testing.T, s *site) []string {
+		{name: "the metadata log corrupt", code: 1, want: []string{"{data}/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"}, args: func(t *testing.T, s *site) []string {
 			list, err := filepath.Glob(filepath.Join(s.data, "__cluster_metadata-0", "*.checkpoint"))
 			harness.Must(t, err)
 			text, err := os.ReadFile(list[0])

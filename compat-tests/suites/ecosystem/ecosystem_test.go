@@ -192,7 +192,7 @@ func (w *worker) connect(t *testing.T, name string, config harness.Props) {
 		var said bytes.Buffer
 		_, _ = said.ReadFrom(resp.Body)
 		if resp.StatusCode == http.StatusBadRequest {
-			t.Fatalf("the connector is refused: %s", said.String())
+			t.Fatalf("the connector is rejected: %s", said.String())
 		}
 		return resp.StatusCode == http.StatusCreated || resp.StatusCode == http.StatusOK
 	})

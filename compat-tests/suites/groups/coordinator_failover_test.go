@@ -48,7 +48,7 @@ func TestGroupCoordinatorFailover(t *testing.T) {
 			moved := func() {
 				began := time.Now()
 				others := slices.Delete(slices.Clone(nodes), int(at-1), int(at)) // a suspended broker would keep the client waiting
-				harness.Eventually(t, harness.Timeout, "another broker answers for the group", func() bool {
+				harness.Eventually(t, harness.Timeout, "another broker coordinates the group", func() bool {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 					defer cancel()
 					client, err := kgo.NewClient(harness.SeedBrokers((&harness.Cluster{Nodes: others}).Bootstrap()))
@@ -84,7 +84,7 @@ func TestGroupCoordinatorFailover(t *testing.T) {
 		slices.Sort(all)
 		members := waits[how]
 		slices.Sort(members)
-		t.Logf("%s: answered by another broker after %v at most, median %v of %d; members tried to commit for %v at most, median %v", how,
+		t.Logf("%s: another broker responded after %v at most, median %v of %d; members tried to commit for %v at most, median %v", how,
 			all[len(all)-1], all[len(all)/2], len(all), members[len(members)-1], members[len(members)/2])
 	}
 }

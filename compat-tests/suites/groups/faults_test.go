@@ -366,7 +366,7 @@ func committed(ctx context.Context, client *kgo.Client, group string) (map[int32
 		return nil, err
 	}
 	if len(resp.Groups) != 1 {
-		return nil, errors.New("no group in the answer")
+		return nil, errors.New("no group in the response")
 	}
 	if err := kerr.ErrorForCode(resp.Groups[0].ErrorCode); err != nil {
 		return nil, err
@@ -506,7 +506,7 @@ func paceWriter(w *harness.Writer, ctx context.Context, t *testing.T, bootstrap 
 		r := &kgo.Record{Topic: w.Topic, Partition: int32(i % faultPartitions), Value: fmt.Appendf(nil, "%08d", i)}
 		client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
 			if err != nil {
-				t.Errorf("%s was refused: %v", r.Value, err)
+				t.Errorf("%s was rejected: %v", r.Value, err)
 				return
 			}
 			w.Mu.Lock()

@@ -128,7 +128,7 @@ func (h *openTransactions) stableOffset(c *kgo.Client) int64 {
 	topic.Partitions = append(topic.Partitions, partition)
 	req.Topics = append(req.Topics, topic)
 	offset := int64(-1)
-	harness.Eventually(h.t, harness.Timeout, "ListOffsets answers", func() bool {
+	harness.Eventually(h.t, harness.Timeout, "ListOffsets responds", func() bool {
 		for _, shard := range c.RequestSharded(h.ctx, req) {
 			if shard.Err == nil {
 				got := shard.Resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]

@@ -72,7 +72,7 @@ func TestBadBatchesAreRejectedAsByKafka(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d cases, %d answers compared", len(cases), asked)
+	t.Logf("%d cases, %d responses compared", len(cases), asked)
 }
 
 // producerConn sends requests to one broker over one connection, which it opens again when the broker closes it.
@@ -101,7 +101,7 @@ func (p *producerConn) ask(t *testing.T, r kmsg.Request, wait time.Duration) (km
 		if cut(err) {
 			return nil, fmt.Errorf("closed")
 		}
-		return nil, fmt.Errorf("no answer")
+		return nil, fmt.Errorf("no response")
 	}
 	return resp, nil
 }
@@ -173,7 +173,7 @@ func (p *producerConn) try(t *testing.T, topic string, c batchCase, version int1
 	out := produce(c.change, c.null)
 	after := p.end(t, topic)
 	if !strings.HasPrefix(out, "0 ") && before != after {
-		t.Errorf("%s at version %d: refused, but the log went from %s to %s", c.name, version, before, after)
+		t.Errorf("%s at version %d: rejected, but the log went from %s to %s", c.name, version, before, after)
 	}
 	return out + ", log ends at " + after
 }

@@ -47,7 +47,7 @@ func TestClusterErrorsAsKafka(t *testing.T) {
 			}
 			for _, key := range slices.Sorted(maps.Keys(want.With(got))) {
 				if want[key] != got[key] {
-					t.Errorf("%s\nrecorded:\n%sanswered:\n%s", key, want[key], got[key])
+					t.Errorf("%s\nrecorded:\n%sreceived:\n%s", key, want[key], got[key])
 				}
 			}
 		})
@@ -283,7 +283,7 @@ func (c *degradedCluster) until(broker int, api, body string, wanted func(string
 			return response
 		}
 		if time.Since(began) > harness.Timeout {
-			c.t.Fatalf("%s %.300s is still answered %.500s", api, body, response)
+			c.t.Fatalf("%s %.300s still returns %.500s", api, body, response)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func headerCases() (list []wireCase) {
 	} {
 		list = append(list, whole("client id/"+id.name, harness.Frame(harness.RequestHeader(18, 0, id.text, false))))
 		list = append(list, whole("client id, flexible/"+id.name, harness.Frame(harness.RequestHeader(3, 12, id.text, true), filled12())))
-		list = append(list, whole("client id, refused/"+id.name, harness.Frame(harness.RequestHeader(4, 0, id.text, false))))
+		list = append(list, whole("client id, rejected/"+id.name, harness.Frame(harness.RequestHeader(4, 0, id.text, false))))
 	}
 	for _, n := range []int16{-1, -2, -32768, 5, 32767} {
 		list = append(list, whole(fmt.Sprintf("client id/length %d", n), harness.Frame(harness.BigEndian(int16(18), int16(0), int32(harness.HostileID), n))))

@@ -150,10 +150,10 @@ func TestHostileBytesAffectOnlyTheirSender(t *testing.T) {
 // recovered waits until every network thread of Apache Kafka responds again.
 func recovered(t *testing.T, addr string) {
 	t.Helper()
-	harness.Eventually(t, 5*time.Minute, "all network threads answer", func() bool {
+	harness.Eventually(t, 5*time.Minute, "all network threads respond", func() bool {
 		for range 6 {
 			began := time.Now()
-			if effect, err := whole("", nil).effect(addr, "0 answers, open"); err != nil || effect != "0 answers, open" || time.Since(began) > time.Second {
+			if effect, err := whole("", nil).effect(addr, "0 responses, open"); err != nil || effect != "0 responses, open" || time.Since(began) > time.Second {
 				return false
 			}
 		}

@@ -86,7 +86,7 @@ const silence = 400 * time.Millisecond
 // machine; only after them a short silence counts as the end.
 func (c wireCase) patience(responses int, want string) time.Duration {
 	switch {
-	case c.partial && (want == "" || want == fmt.Sprintf("%d answers, silent", responses)):
+	case c.partial && (want == "" || want == fmt.Sprintf("%d responses, silent", responses)):
 		return silence
 	case strings.HasSuffix(want, "hangs"):
 		return 20 * time.Second
@@ -117,19 +117,19 @@ func (c wireCase) effect(addr, want string) (string, error) {
 		switch {
 		case err == nil:
 		case errors.Is(err, os.ErrDeadlineExceeded) && c.partial:
-			return fmt.Sprintf("%d answers, silent", responses), nil
+			return fmt.Sprintf("%d responses, silent", responses), nil
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return fmt.Sprintf("%d answers, hangs", responses), nil
+			return fmt.Sprintf("%d responses, hangs", responses), nil
 		case cut(err):
-			return fmt.Sprintf("%d answers, closed", responses), nil
+			return fmt.Sprintf("%d responses, closed", responses), nil
 		default:
-			return "", fmt.Errorf("after %d answers: %w", responses, err)
+			return "", fmt.Errorf("after %d responses: %w", responses, err)
 		}
 		if bigendian.BigEndian.Uint32(head[4:]) == harness.ProbeID {
-			return fmt.Sprintf("%d answers, open", responses), nil
+			return fmt.Sprintf("%d responses, open", responses), nil
 		}
 		if _, err := io.CopyN(io.Discard, conn, int64(bigendian.BigEndian.Uint32(head[:]))-4); err != nil {
-			return "", fmt.Errorf("inside answer %d: %w", responses+1, err)
+			return "", fmt.Errorf("inside response %d: %w", responses+1, err)
 		}
 	}
 }

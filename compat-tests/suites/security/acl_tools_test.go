@@ -26,7 +26,7 @@ func TestAccessControlEntriesAreKafkas(t *testing.T) {
 		sides := [2]harness.Client{harness.NewClient(t, pair.Kafka, 1), harness.NewClient(t, pair.Dohle, 1)}
 		for _, req := range aclRequests() {
 			var responses [2]string
-			harness.Eventually(t, harness.Timeout, "the same answer", func() bool { // Apache Kafka confirms a change before its own broker shows it
+			harness.Eventually(t, harness.Timeout, "the same response", func() bool { // Apache Kafka confirms a change before its own broker shows it
 				for i, r := range sides {
 					responses[i] = sortedJSON(t, harness.Call[kmsg.Response](r, req))
 				}

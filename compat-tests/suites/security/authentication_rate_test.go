@@ -70,7 +70,7 @@ func TestManyAuthenticationsStarveNobody(t *testing.T) {
 	crowded := took(lasts)
 	stop()
 	crowd.Wait()
-	t.Logf("%.0f logins a second; a write took %v (median) and %v (99 of 100), without them %v and %v", float64(count.Load())/lasts.Seconds(),
+	t.Logf("%.0f authentications per second; a write took %v (median) and %v (p99), without them %v and %v", float64(count.Load())/lasts.Seconds(),
 		crowded[len(crowded)/2], crowded[len(crowded)*99/100], alone[len(alone)/2], alone[len(alone)*99/100])
 }
 

@@ -116,7 +116,7 @@ func (r *acls) hold() {
 	c := r.client("alice", "a-secret", false)
 	defer c.Close()
 	if _, err := kmsg.NewPtrMetadataRequest().RequestWith(r.t.Context(), c); err == nil {
-		r.t.Error("alice logs in with a password that she never had")
+		r.t.Error("alice authenticates with a password that she never had")
 	}
 }
 

@@ -138,7 +138,7 @@ func tryClients(a *harness.Authority, t *testing.T, password, certificate string
 		reported["wrong password by "+name] = rejection(a, t, password, kgo.SASL(m), kgo.DialTLSConfig(a.TLSConfig("")))
 	}
 	securedRoundTrip(a, t, "franz-go with a certificate", certificate, kgo.DialTLSConfig(a.TLSConfig("alice")))
-	reported["a certificate without rights"] = rejection(a, t, certificate, kgo.DialTLSConfig(a.TLSConfig("mallory")))
+	reported["a certificate without ACLs"] = rejection(a, t, certificate, kgo.DialTLSConfig(a.TLSConfig("mallory")))
 
 	bin, err := harness.Python()
 	harness.Must(t, err)
@@ -184,7 +184,7 @@ func rejection(a *harness.Authority, t *testing.T, bootstrap string, opts ...kgo
 	defer c.Close()
 	err = c.ProduceSync(t.Context(), &kgo.Record{Topic: "franz", Value: []byte("no")}).FirstErr()
 	if err == nil {
-		t.Fatal("a client without rights could write")
+		t.Fatal("a client without ACLs could write")
 	}
 	return strings.NewReplacer(bootstrap, "<broker>").Replace(err.Error())
 }

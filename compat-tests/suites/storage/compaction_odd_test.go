@@ -81,7 +81,7 @@ func TestOddCompactionAsKafka(t *testing.T) {
 			harness.SameText(t, []byte(want), got)
 		}
 	}
-	t.Logf("%d answers compared", lines)
+	t.Logf("%d responses compared", lines)
 }
 
 // foundByUsOnly replaces what Dohle found for a timestamp by Apache Kafka's result if Apache Kafka found nothing: it

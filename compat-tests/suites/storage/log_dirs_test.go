@@ -160,7 +160,7 @@ func TestKafkaLogDirToolsPrintTheSame(t *testing.T) {
 		{Tool: "TopicCommand", Args: "--bootstrap-server {B} --create --topic beside --partitions 3", After: heartbeat},
 		{Tool: "LogDirsCommand", Args: "--bootstrap-server {B} --describe", Mask: []*regexp.Regexp{harness.MaskSizes}},
 		{Tool: configs, Args: "--bootstrap-server {B} --entity-type brokers --entity-name 1 --alter --add-config cordoned.log.dirs=*"},
-		{Tool: "TopicCommand", Args: "--bootstrap-server {B} --create --topic refused", Fail: true, After: heartbeat},
+		{Tool: "TopicCommand", Args: "--bootstrap-server {B} --create --topic rejected", Fail: true, After: heartbeat},
 		{Tool: configs, Args: "--bootstrap-controller {C} --entity-type brokers --entity-name 1 --alter --delete-config cordoned.log.dirs"},
 		{Tool: "TopicCommand", Args: "--bootstrap-server {B} --create --topic accepted", After: heartbeat},
 	} {

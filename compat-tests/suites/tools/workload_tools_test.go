@@ -105,7 +105,7 @@ func TestTrogdorPrintsTheSame(t *testing.T) {
 	workloads[0].compare(t, ends)
 
 	harness.Launch(t, t.TempDir(), "Starting agent process", "java", agent...)
-	harness.Eventually(t, harness.Timeout, "the agent answers", func() bool { return askAgent(port, http.MethodGet, "status", "", new(any)) == nil })
+	harness.Eventually(t, harness.Timeout, "the agent responds", func() bool { return askAgent(port, http.MethodGet, "status", "", new(any)) == nil })
 	for k, w := range workloads[1:] {
 		for i, bootstrap := range brokers {
 			harness.Must(t, askAgent(port, http.MethodPost, "worker/create", fmt.Sprintf(`{"workerId": %d, "taskId": "t%d", "spec": %s}`, 2*k+i, k, w.spec(bootstrap)), new(any)))

@@ -47,7 +47,7 @@ func TestPatternsMeanWhatTheyMeanToRE2J(t *testing.T) {
 		short := g.Pattern[:min(len(g.Pattern), 100)]
 		p, err := Compile(g.Pattern)
 		if err == nil {
-			require.Empty(t, g.Error, "%q is refused", short)
+			require.Empty(t, g.Error, "%q is rejected", short)
 			matches := []int{}
 			for i, topic := range topics {
 				if p.Match(topic) {
@@ -62,16 +62,16 @@ func TestPatternsMeanWhatTheyMeanToRE2J(t *testing.T) {
 		require.ErrorAs(t, err, &e)
 		switch {
 		case e.Description == g.Error:
-			seen["refused"]++
+			seen["rejected"]++
 		case g.Error != "": // several errors: the parsers report different ones
-			seen["refused for another reason"]++
+			seen["rejected for another reason"]++
 		default:
 			require.Contains(t, rejectedOnlyHere, e.Description, "%q", short)
 			seen[e.Description]++
 		}
 	}
 	t.Log(seen)
-	require.Less(t, seen["refused for another reason"], len(all)/200)
+	require.Less(t, seen["rejected for another reason"], len(all)/200)
 	for _, description := range rejectedOnlyHere {
 		require.NotZero(t, seen[description], description)
 	}

@@ -140,7 +140,7 @@ func TestServersProveWhoTheyAreIfTheClientAsks(t *testing.T) {
 	require.NoError(t, err)
 	offer, err := c.context.unwrap(response)
 	require.NoError(t, err)
-	require.Equal(t, []byte{1, 1, 0, 0}, offer, "no layer but that without protection, as Apache Kafka")
+	require.Equal(t, []byte{1, 1, 0, 0}, offer, "no security layer is offered, as in Apache Kafka")
 	choice, err := c.context.wrap([]byte("\x01\x00\x00\x00somebody@R"))
 	require.NoError(t, err)
 	length := int(binary.BigEndian.Uint16(choice[4:]))
@@ -148,7 +148,7 @@ func TestServersProveWhoTheyAreIfTheClientAsks(t *testing.T) {
 	choice = slices.Concat(choice[:wrapHeader], choice[len(choice)-length:], choice[wrapHeader:len(choice)-length])
 	response, identity, err = server.Next(context.Background(), choice)
 	require.NoError(t, err)
-	require.Nil(t, response, "after SaslHandshake v0, clients read on after the login")
+	require.Nil(t, response, "after SaslHandshake v0, clients read on after authentication")
 	require.Equal(t, "User:alice", identity.Principal)
 	_, _, err = server.Next(context.Background(), choice)
 	require.ErrorIs(t, err, sasl.ErrOrder)
@@ -376,7 +376,7 @@ func FuzzGSSAPI(f *testing.F) {
 				var err error
 				cost.Bounded(t, len(message), 64<<10, func() { _, _, err = server.Next(context.Background(), slices.Clone(message)) })
 				if authErr := new(security.AuthError); err != nil && !errors.As(err, &authErr) {
-					t.Fatalf("%v is no refusal", err)
+					t.Fatalf("%v is not a rejection", err)
 				}
 			}
 		}

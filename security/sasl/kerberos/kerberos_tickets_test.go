@@ -68,15 +68,15 @@ func TestKerberosSettingsThatCannotWorkNameFileAndConfig(t *testing.T) {
 		keys values
 		want string
 	}{
-		"no keytab":             {module(`useKeyTab=true keyTab="/none/kafka.keytab" principal="kafka/node1@R"`), line + ": cannot read the keytab: stat /none/kafka.keytab"},
-		"no such principal":     {module(`useKeyTab=true keyTab="` + r.keytab + `" principal="kafka/node2@R"`), "the keytab " + r.keytab + " has no AES key of kafka/node2@R; it has keys of: kafka/node1@R"},
-		"no keytab at all":      {module(`useKeyTab=true keyTab="` + odd + `" principal="kafka/node1@R"`), odd + " is not a keytab"},
-		"a ticket cache":        {module(`useTicketCache=true principal="kafka/node1@R"`), line + " needs useKeyTab=true"},
-		"no principal":          {module(`useKeyTab=true keyTab="` + r.keytab + `"`), line + " needs useKeyTab=true"},
-		"no service":            {values{"sasl.kerberos.service.name": ""}, "sasl.kerberos.service.name is not set"},
-		"two services":          {module(`useKeyTab=true keyTab="` + r.keytab + `" principal="kafka/node1@R" serviceName="other"`), "sasl.kerberos.service.name is kafka"},
-		"a rule with a mistake": {values{"sasl.kerberos.principal.to.local.rules": "RULE:[1:$2]"}, "sasl.kerberos.principal.to.local.rules: Invalid rule: RULE:[1:$2]"},
-		"a class":               {values{"listener.name.x.gssapi.sasl.server.callback.handler.class": "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"}, "Dohle runs no Java classes"},
+		"no keytab":         {module(`useKeyTab=true keyTab="/none/kafka.keytab" principal="kafka/node1@R"`), line + ": cannot read the keytab: stat /none/kafka.keytab"},
+		"no such principal": {module(`useKeyTab=true keyTab="` + r.keytab + `" principal="kafka/node2@R"`), "the keytab " + r.keytab + " has no AES key of kafka/node2@R; it has keys of: kafka/node1@R"},
+		"no keytab at all":  {module(`useKeyTab=true keyTab="` + odd + `" principal="kafka/node1@R"`), odd + " is not a keytab"},
+		"a ticket cache":    {module(`useTicketCache=true principal="kafka/node1@R"`), line + " needs useKeyTab=true"},
+		"no principal":      {module(`useKeyTab=true keyTab="` + r.keytab + `"`), line + " needs useKeyTab=true"},
+		"no service":        {values{"sasl.kerberos.service.name": ""}, "sasl.kerberos.service.name is not set"},
+		"two services":      {module(`useKeyTab=true keyTab="` + r.keytab + `" principal="kafka/node1@R" serviceName="other"`), "sasl.kerberos.service.name is kafka"},
+		"an invalid rule":   {values{"sasl.kerberos.principal.to.local.rules": "RULE:[1:$2]"}, "sasl.kerberos.principal.to.local.rules: Invalid rule: RULE:[1:$2]"},
+		"a class":           {values{"listener.name.x.gssapi.sasl.server.callback.handler.class": "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"}, "Dohle runs no Java classes"},
 	} {
 		_, err := sasl.Mechanisms(r.config(c.keys).View(t), "X", testNode(t))
 		require.ErrorContains(t, err, c.want, name)

@@ -323,7 +323,7 @@ func FuzzOauthbearer(f *testing.F) {
 	f.Add("n,a=x,\x01auth=Bearer " + sign(f, jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, "r", claims()) + "\x01k=v\x01\x01")
 	f.Fuzz(func(t *testing.T, message string) {
 		if _, identity, _ := m.Start().Next(context.Background(), []byte(message)); identity != nil {
-			t.Fatal("logged in without the provider's signature")
+			t.Fatal("authenticated without the provider's signature")
 		}
 	})
 }

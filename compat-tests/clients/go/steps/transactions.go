@@ -40,7 +40,7 @@ func AsProducers(list []string, t *Transactions) {
 		response, err := t.do(producers, strings.Fields(commands.Text()))
 		switch {
 		case err != nil && t.IsFenced(err):
-			response = []string{"refused"}
+			response = []string{"rejected"}
 		case err != nil:
 			response = []string{"failed:", strings.ReplaceAll(err.Error(), "\n", " ")}
 		case response == nil:
