@@ -93,8 +93,12 @@ func (seg *Segment) fileMissing() bool {
 type entry struct {
 	pos, endPos int64
 	base, next  int64
+	epoch       int32
 	odd         bool // its leader epoch contradicts the epoch cache
 }
+
+// confirms reports whether e contradicts the epoch cache with the same epoch as its neighbor.
+func (e entry) confirms(neighbor entry) bool { return e.odd && e.epoch == neighbor.epoch }
 
 // inspection finds the corrupt ranges of a segment. A batch is accepted only when the next one has been seen, because an overlap
 // shows up after the batch that causes it.
@@ -107,11 +111,11 @@ type inspection struct {
 	gapsLegal bool
 	anyEpoch  bool // do not compare leader epochs with the epoch cache
 
-	next     int64 // offset after the last accepted batch
-	afterOdd bool  // the last accepted batch contradicted the epoch cache
-	pending  entry // the batch that is not accepted yet; there is none if endPos is 0
-	bad      int64 // position at which the current corrupt range began, -1 outside of one
-	reason   string
+	next    int64 // offset after the last accepted batch
+	last    entry // the last accepted batch
+	pending entry // the batch that is not accepted yet; there is none if endPos is 0
+	bad     int64 // position at which the current corrupt range began, -1 outside of one
+	reason  string
 }
 
 func (in *inspection) run() error {
@@ -153,7 +157,7 @@ func (in *inspection) run() error {
 			return err
 		}
 	}
-	in.settle(false)
+	in.settle(entry{})
 	switch {
 	case in.bad >= 0 && in.open && in.next >= in.end: // a torn write, which recovery removes
 	case in.bad >= 0:
@@ -193,7 +197,7 @@ func (in *inspection) add(e entry) {
 	p := in.pending
 	switch {
 	case e.base >= max(in.next, p.next):
-		in.settle(e.odd)
+		in.settle(e)
 		in.pending = e
 	case in.unexplainedGap() && e.base == in.next+p.next-p.base: // the pending batch would fit exactly into the gap before e
 		in.pending = entry{}
@@ -213,14 +217,14 @@ func (in *inspection) unexplainedGap() bool {
 	return in.pending.base > in.next && in.bad < 0 && !in.gapsLegal && !in.gaps
 }
 
-// settle accepts the pending batch, unless it contradicts the epoch cache and its neighbors do not. If a neighbor also
-// contradicts the cache, or the cache is already known to be wrong, the batch is accepted and the cache is marked wrong.
-func (in *inspection) settle(beforeOdd bool) {
+// settle accepts the pending batch, unless it contradicts the epoch cache. If a neighbor confirms its epoch, or the cache is
+// already known to be wrong, the batch is accepted and the cache is marked wrong. following is the next batch, if there is one.
+func (in *inspection) settle(following entry) {
 	p := in.pending
 	if in.pending = (entry{}); p.endPos == 0 {
 		return
 	}
-	if p.odd && !in.afterOdd && !beforeOdd && !in.v.EpochsConflict() {
+	if p.odd && !in.last.confirms(p) && !following.confirms(p) && !in.v.EpochsConflict() {
 		in.reject(p.pos, reasonOddEpoch)
 		return
 	}
@@ -229,7 +233,7 @@ func (in *inspection) settle(beforeOdd bool) {
 	} else if p.base > in.next {
 		in.gaps = true
 	}
-	in.next, in.afterOdd, in.oddEpochs = p.next, p.odd, in.oddEpochs || p.odd
+	in.next, in.last, in.oddEpochs = p.next, p, in.oddEpochs || p.odd
 }
 
 // reject starts a corrupt range at pos, unless one has already begun. A pending batch that follows an unexplained gap is
@@ -238,7 +242,7 @@ func (in *inspection) reject(pos int64, reason string) {
 	if in.unexplainedGap() {
 		in.pending, pos = entry{}, in.pending.pos
 	}
-	in.settle(false)
+	in.settle(entry{})
 	if in.bad < 0 {
 		in.bad, in.reason = pos, reason
 	}
@@ -264,7 +268,7 @@ func (in *inspection) headerAt(pos int64) (e entry, sum record.Checksum, reason 
 	if bad != nil || pos+int64(h.Size()) > in.v.Size {
 		return e, sum, "the header of a batch is invalid", nil
 	}
-	e = entry{pos: pos, endPos: pos + int64(h.Size()), base: h.BaseOffset(), next: h.NextOffset()}
+	e = entry{pos: pos, endPos: pos + int64(h.Size()), base: h.BaseOffset(), next: h.NextOffset(), epoch: h.PartitionLeaderEpoch()}
 	if e.base < in.v.base || e.next <= e.base {
 		return e, sum, fmt.Sprintf("offsets [%d, %d] do not belong to the segment", e.base, e.next-1), nil
 	}
