@@ -209,7 +209,7 @@ func (l *Log) fail(op string, err error) error {
 // needsReload takes the log out of service because its files are not what it expects; see Store.Reload.
 func (l *Log) needsReload(err error) {
 	if why := fmt.Errorf("%w: %w", errReload, err); l.failed.CompareAndSwap(nil, &why) {
-		l.Logger.Warn().Err(err).Stringer("partition", l.tp).Msg("log files were modified outside the broker")
+		l.Logger.Warn().Err(err).Stringer("partition", l.tp).Msg("log files are missing records or were modified outside the broker; loading the log again")
 		l.owner.healthChanged()
 	}
 }

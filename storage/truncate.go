@@ -14,6 +14,9 @@ import (
 // TruncateTo removes every record at or above offset; a batch that contains offset is removed as a whole. Leader epochs
 // are trimmed even when no record is removed (KAFKA-10706). Producer state and the transaction index become what they
 // were at offset; the high watermark and the log start offset are lowered if they are above the new end.
+//
+// A corrupt range that contains offset is removed as a whole too. The log then lacks records that it was meant to keep: it has a
+// logdir.Loss, and is out of service until Store.Reload.
 func (l *Log) TruncateTo(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("truncate %s to %d: %w", l.tp, offset, kerr.OffsetOutOfRange)
@@ -34,6 +37,10 @@ func (l *Log) TruncateTo(offset int64) error {
 	})
 	if err != nil {
 		return l.failRead(err)
+	}
+	if l.Loss() == logdir.NoLoss && slices.ContainsFunc(l.CorruptRanges(), func(r Range) bool { return r.First < offset && offset < r.End }) {
+		l.Dir().SetLoss(l.tp, logdir.Loss(offset))
+		defer l.needsReload(storageErr(fmt.Errorf("the truncation to offset %d also removes the corrupt records from offset %d on", offset, end)))
 	}
 	if err := l.lowerRecoveryPoint(end); err != nil {
 		return l.notTruncated(point, err)
