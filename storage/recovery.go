@@ -341,6 +341,9 @@ func (l *Log) recoverOnce(d *loaded, s loadState) error {
 	// It is not known which directory entries the previous process made durable: the next flush syncs them all.
 	l.unsynced = dirCreated
 	l.metaUnsynced = l.metaUnsynced || point == 0 && !l.TopicID().IsZero()
+	if n := len(l.writtenEpochs); n > 0 && l.writtenEpochs[n-1].start >= point { // SaveEpochs may have written the file without an fsync
+		l.epochsAhead.Store(true)
+	}
 	d.cuts = 1
 	l.queueLocked(0)
 	return nil

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -108,5 +109,29 @@ func TestABaseOffsetInAGapIsRestoredOnlyIfThatIsUnambiguous(t *testing.T) {
 		b.SetBaseOffset(c.stored)
 		require.Equal(t, c.want >= 0, restoreOffsets([]record.Batch{b}, Range{First: 2, End: 8}, c.gaps), c)
 		require.True(t, slices.Contains([]int64{c.want, c.stored}, b.BaseOffset()), c)
+	}
+}
+
+func TestTwoNeighborsWithDifferentFlippedEpochsDoNotOverruleTheCheckpoint(t *testing.T) {
+	s := newSample(t)
+	s.flipInBatch(t, s.clean, 0, 12, 0)
+	s.flipInBatch(t, s.clean, 1, 13, 4)
+	b, l := s.open(t, s.clean)
+	scrub(b.store)
+	require.Equal(t, []int64{0, 1, 2, 3}, offsetsOf(l.CorruptRanges()))
+	require.NoError(t, s.repair(b, l))
+}
+
+func TestEpochsThatAKilledLeaderSavedAreDurableAfterTheNextFlush(t *testing.T) {
+	disk := vfs.NewMem()
+	l := newTestStore(t, disk).open().log()
+	mustAppend(t, l, batchOf(2, 1, 10))
+	require.NoError(t, errors.Join(l.AssignEpochStart(3, 2), l.SaveEpochs()))
+	disk = disk.Clone()
+	b := newTestStore(t, disk).open()
+	require.NoError(t, b.store.FlushDirty())
+	for seed := range uint64(20) {
+		epoch, _ := newTestStore(t, disk.CrashClone(rand.New(rand.NewPCG(seed, 0)))).open().log().LatestEpoch()
+		require.EqualValues(t, 3, epoch, seed)
 	}
 }
