@@ -396,10 +396,8 @@ func (l *Log) markMissing(files map[string]int64, m *manifest, bases []int64) er
 			l.changeFaults(func(f *faults) { f.segments = append(f.segments, base) })
 		}
 		name := segment.Name(base, segment.LogSuffix)
-		if err := vfs.WriteFileAtomic(l.fs(), l.file(name), content, true); vfs.NoSpace(err) {
-			return &CorruptError{File: l.file(name), Pos: -1, Reason: "it is missing, and the disk has no space to record that"}
-		} else if err != nil {
-			return err
+		if err := vfs.WriteFileAtomic(l.fs(), l.file(name), content, true); err != nil {
+			return fmt.Errorf("record that %s is missing: %w", name, err)
 		}
 		files[name], l.unsynced = int64(len(content)), entriesChanged
 		l.Logger.Warn().Stringer("partition", l.tp).Str("file", l.file(name)).Msg("log segment is missing")

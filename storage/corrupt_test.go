@@ -293,6 +293,24 @@ func TestAMissingSegmentIsACorruptRange(t *testing.T) {
 	}
 }
 
+func TestALogWithAMissingSegmentIsLoadedWhenItsFullDiskHasSpaceAgain(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, s.clean.Remove(filesWith(t, s.clean, ".log")[1]))
+	disk := vfs.NewFault(s.clean)
+	fillUp(disk, 1, -1)
+	b := newTestStore(t, disk)
+	b.cfg = s.cfg
+	l, _ := b.open().store.Log(tp0)
+	require.Error(t, l.Err())
+	require.True(t, l.Dir().Online())
+	disk.Heal()
+	require.NoError(t, b.store.Reload(l))
+	l = b.log()
+	require.Equal(t, logdir.NoLoss, l.Loss())
+	require.NotEmpty(t, l.CorruptRanges())
+	require.NoError(t, s.repair(b, l))
+}
+
 func TestASegmentThatIsRemovedAtRunTimeIsACorruptRange(t *testing.T) {
 	s := newSample(t)
 	b, l := s.open(t, s.clean)
@@ -488,8 +506,16 @@ func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 		end     int64
 		corrupt []int64
 	}{2: {2, nil}, 3: {2, nil}, 4: {4, []int64{2, 3}}, 7: {6, []int64{2, 3}}} {
-		_, l := s.open(t, s.clean.Clone())
+		b, l := s.open(t, s.clean.Clone())
 		require.NoError(t, l.TruncateTo(offset))
+		if offset == 3 { // inside the range, so offset 2 is lost
+			require.Equal(t, logdir.Loss(3), l.Loss())
+			require.ErrorIs(t, l.Err(), errReload)
+			require.NoError(t, b.store.Reload(l))
+			l = b.log()
+		} else {
+			require.Equal(t, logdir.NoLoss, l.Loss(), offset)
+		}
 		require.Equal(t, want.end, l.LogEndOffset(), offset)
 		require.Equal(t, want.corrupt, offsetsOf(l.CorruptRanges()), offset)
 		require.Equal(t, want.end, mustAppend(t, l, batchOf(1, 1, 1)).FirstOffset)

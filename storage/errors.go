@@ -20,6 +20,14 @@ var errClosed = fmt.Errorf("the log is closed: %w", kerr.KafkaStorageError)
 // errReload is wrapped by the error of a log that waits for Store.Reload.
 var errReload = errors.New("the log must be loaded again")
 
+// postponedError says that a log could not be loaded for lack of disk space. Store.Reload tries again.
+type postponedError struct {
+	error
+	state loadState
+}
+
+func (e *postponedError) Unwrap() error { return e.error }
+
 // shortError says that a log ends below its recovery point.
 type shortError struct {
 	CorruptError

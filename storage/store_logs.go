@@ -218,7 +218,7 @@ func (s *Store) uniquePath(d *logdir.Dir, tp protocol.TopicPartition, kind logdi
 }
 
 // Reload replaces a log that failed at runtime because its files changed with a log loaded from whatever remains on the disk,
-// and records a logdir.Loss. It does nothing for any other log.
+// and records a logdir.Loss. It also loads a log that the disk was too full to load. It does nothing for any other log.
 func (s *Store) Reload(l *Log) error {
 	l.files.Lock()
 	defer l.files.Unlock()
@@ -228,12 +228,16 @@ func (s *Store) Reload(l *Log) error {
 	if errors.As(l.Err(), new(*segment.OverlapError)) { // loading would not notice it, so the log stays unreadable
 		return nil
 	}
-	if !d.Online() || !errors.Is(l.Err(), errReload) || !s.unlist(l) {
+	postponed, retry := errors.AsType[*postponedError](l.Err())
+	if !d.Online() || !retry && !errors.Is(l.Err(), errReload) || !s.unlist(l) {
 		return nil
 	}
 	l.closeFiles(errClosed)
 	l.producers.Release()
 	was := loadState{recoveryPoint: l.RecoveryPoint(), logStart: at.Start, highWatermark: at.HighWatermark, knownStart: true}
+	if retry {
+		was = postponed.state
+	}
 	loss := d.Loss(l.tp)
 	if loss == logdir.NoLoss {
 		loss = logdir.Loss(at.End)
@@ -246,8 +250,9 @@ func (s *Store) Reload(l *Log) error {
 	fresh := s.newLog(l.tp, l.Config(), d, l.Path())
 	fresh.future.Store(l.IsFuture())
 	fresh.topicID.Store(l.topicID.Load())
-	fresh.loadOrFail(was)
-	d.SetLoss(l.tp, loss)
+	if fresh.loadOrFail(was); loss != logdir.NoLoss {
+		d.SetLoss(l.tp, loss)
+	}
 	d.Add(l.tp, fresh)
 	s.add(fresh)
 	return unlessNoSpace(d.WriteAll())

@@ -160,13 +160,15 @@ func (l *Log) loadOrFail(was loadState) {
 	if err == nil {
 		return
 	}
-	err = fmt.Errorf("%s: %w", l.tp, storageErr(err))
+	if err = fmt.Errorf("%s: %w", l.tp, storageErr(err)); vfs.NoSpace(err) {
+		err = &postponedError{err, was}
+	}
 	l.failed.Store(&err)
 	l.startEmpty(0)
 	l.recoveryPoint.Store(was.recoveryPoint)
 	l.change(func(v *view) { v.start, v.highWatermark = was.logStart, was.highWatermark })
 	l.Logger.Warn().Err(err).Msg("failed to load log; its files are left unchanged")
 	if _, corrupt := asCorrupt(err); !corrupt {
-		l.Dir().Fail(err)
+		l.Dir().WriteFailed(err)
 	}
 }
