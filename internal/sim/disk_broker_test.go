@@ -83,7 +83,8 @@ func (b *broker) boot() {
 	b.fetches, b.newest, b.changes, b.asked, b.hangs, b.stalled, b.epoch, b.img = 0, map[[2]int32]int{}, nil, false, 0, 0, -1, metadata.Empty()
 	clocks := clock.Clocks{Broker: b.x.timers, Real: b.x.timers}
 	store, err := storage.Open(storage.Options{FS: b.fs, Clocks: clocks, Log: log, CleanerLog: log, Alerts: b.alerts, Codecs: codecs, Dirs: b.drives.logDirs(),
-		NodeID: b.id, ClusterID: "c", Loaders: 1, Rand: rand.New(rand.NewPCG(uint64(b.id), uint64(b.life))), BrokerEpoch: func() int64 { return b.epoch }})
+		NodeID: b.id, ClusterID: "c", Loaders: 1, Rand: rand.New(rand.NewPCG(uint64(b.id), uint64(b.life))), BrokerEpoch: func() int64 { return b.epoch },
+		Reserve: func() int64 { return 0 }})
 	if err != nil || b.fs.Crashed() {
 		b.logf("broker %d can't start: %v", b.id, err)
 		if !b.fs.Crashed() && b.faults == [len(mountPoints)]driveFault{} {
@@ -385,6 +386,9 @@ func (b *broker) advanceMove() {
 
 func (b *broker) flush() {
 	b.store.CheckPresence()
+	for _, d := range b.store.Dirs() {
+		d.Full() // notices that there is space again
+	}
 	if b.store.FlushDirty() == nil && len(b.dirs().Online) == len(b.store.Dirs()) {
 		b.fragile = [maxPartitions]bool{}
 	}

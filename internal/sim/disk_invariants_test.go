@@ -8,6 +8,7 @@ import (
 	"github.com/dohle-io/dohle/broker/replica"
 	"github.com/dohle-io/dohle/internal/alert"
 	"github.com/dohle-io/dohle/metadata"
+	"github.com/dohle-io/dohle/storage"
 )
 
 // Here is what must hold in the disk simulation, besides what consumers check (disk_clients_test.go). These checks do no I/O through
@@ -42,14 +43,16 @@ func (b *broker) watch() {
 	b.acknowledge()
 }
 
-// reaches reports whether a replica's log goes up to the last committed record.
+// reaches reports whether a replica's log goes up to the last committed record. If the replica knows that this record is corrupt,
+// it may have lost its leader epoch too; readsBack checks both after the repair.
 func (b *broker) reaches(h *history, p *replica.Partition) bool {
 	last, at := h.end()-1, p.Log().Offsets()
 	if at.End <= last || last < at.Start {
 		return at.End > last
 	}
 	epoch, _ := p.Log().EpochForOffset(last)
-	return epoch == h.committed[last].epoch
+	return epoch == h.committed[last].epoch ||
+		slices.ContainsFunc(p.Log().CorruptRanges(), func(r storage.Range) bool { return r.First <= last && last < r.End })
 }
 
 func (b *broker) commitUpTo(i int32, leader *replica.Partition, end int64) {

@@ -24,6 +24,7 @@ import (
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
+	"github.com/dohle-io/dohle/storage"
 )
 
 var (
@@ -372,7 +373,7 @@ func (x *disks) heal() {
 		if round > 0 && round%40 == 0 {
 			x.electIncomplete()
 		}
-		if round == 100 {
+		if round == 100 || round == 200 {
 			x.giveUpUnneeded()
 		}
 	}
@@ -395,7 +396,8 @@ func (x *disks) electIncomplete() {
 }
 
 // giveUpUnneeded deals with corrupt ranges of a leader that no replica had to preserve. For deleted records the client repeats its
-// DeleteRecords request, which has not succeeded. For records that were never committed the operator would have to accept the loss.
+// DeleteRecords request, which has not succeeded; if they keep the high watermark below them, the operator accepts their loss first, as
+// the alert says. For records that were never committed the operator would have to accept the loss.
 func (x *disks) giveUpUnneeded() {
 	for i, h := range x.histories {
 		p := x.leaderOf(int32(i), x.brokers[0]).leading(int32(i))
@@ -403,7 +405,11 @@ func (x *disks) giveUpUnneeded() {
 			continue
 		}
 		for _, r := range p.Log().CorruptRanges() {
-			if r.End <= h.deleted {
+			if r.End <= h.deleted && r.End > p.Offset(replica.HighWatermark) {
+				x.logf("the loss of the deleted offsets %s of partition %d is accepted", r.Offsets(), i)
+				h.givenUp = max(h.givenUp, r.End)
+				must(storage.AcceptLoss(&x.leaderOf(int32(i), nil).drives, p.Log().Path(), r.First, r.End-1))
+			} else if r.End <= h.deleted {
 				x.logf("the deletion of partition %d up to %d is repeated", i, r.End)
 				_, _ = p.DeleteRecords(min(h.deleted, p.Offset(replica.HighWatermark))) // the checks show a failure
 			} else if r.End > h.end() {

@@ -21,6 +21,7 @@ type history struct {
 	decided   map[int64]bool // producers for which a marker has been written, committed or not
 	deleted   int64          // records below it may be deleted
 	forgotten int64          // all replicas have deleted the records below it, and still have the checkpoint that says so
+	givenUp   int64          // the operator has accepted the loss of records below it, which were to be deleted
 	removable []bool         // by offset; see mayBeCompacted
 }
 
@@ -79,7 +80,7 @@ func (h *history) mayBeCompacted(offset int64) bool {
 
 // skips returns an error unless all committed records in [from, to) may have been removed by compaction.
 func (h *history) skips(from, to int64) error {
-	for at := from; at < min(to, h.end()); at++ {
+	for at := max(from, h.givenUp); at < min(to, h.end()); at++ {
 		if !h.mayBeCompacted(at) {
 			return fmt.Errorf("the record at offset %d is missing", at)
 		}
