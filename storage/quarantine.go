@@ -117,11 +117,46 @@ func (l *Log) removeToQuarantine(gone []*segment.Segment) error {
 	return nil
 }
 
+// cancelledLog is the directory of a log that Store.QuarantineCancelled has renamed.
+type cancelledLog struct {
+	name    string
+	dir     *logdir.Dir
+	sinceMs int64
+}
+
+func (s *Store) keepCancelled(c cancelledLog) {
+	s.laterMu.Lock()
+	defer s.laterMu.Unlock()
+	s.cancelled = append(s.cancelled, c)
+}
+
+// expireCancelled schedules the removal of the cancelled logs in dirs whose retention has elapsed, or whose disk is full.
+func (s *Store) expireCancelled(dirs []*logdir.Dir) {
+	s.laterMu.Lock()
+	var list []cancelledLog
+	s.cancelled = slices.DeleteFunc(s.cancelled, func(c cancelledLog) bool {
+		if slices.Contains(dirs, c.dir) {
+			list = append(list, c)
+		}
+		return slices.Contains(dirs, c.dir)
+	})
+	s.laterMu.Unlock()
+	for _, c := range list {
+		if full := c.dir.Full(); full || s.nowMs()-c.sinceMs >= s.quarantineMs() {
+			s.Logger.Info().Str("path", c.name).Bool("disk_full", full).Msg("deleting the quarantined log of a cancelled reassignment")
+			s.removeDirLater(c.name, c.dir, 0)
+		} else {
+			s.keepCancelled(c)
+		}
+	}
+}
+
 // ExpireQuarantine removes the quarantined files whose retention has elapsed on the broker clock. In a full log directory it
 // removes all quarantined files.
 func (s *Store) ExpireQuarantine() { s.expireQuarantine(s.dirs) }
 
 func (s *Store) expireQuarantine(dirs []*logdir.Dir) {
+	s.expireCancelled(dirs)
 	kept := map[string]bool{}
 	active := s.alerts.Active()
 	for tp, l := range s.sorted(func(l *Log) bool { return l.quarantined.Load() }) {

@@ -141,3 +141,29 @@ func TestALackOfSpaceIsLoggedOnceAndSoIsItsEnd(t *testing.T) {
 	require.True(t, l.Dir().Full())
 	require.Contains(t, lines.String(), "no write has failed for lack of space")
 }
+
+func TestTheLogOfACancelledReassignmentIsKeptUntilItExpiresOrTheDiskIsFull(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	for _, full := range []bool{false, true} {
+		b, l, free := openSmallDisk(t, 1<<30, 1<<29, 1<<20)
+		mustAppend(t, l, batchOf(1, 1, 1))
+		require.NoError(t, b.store.QuarantineCancelled(l))
+		keptAfter := func(d time.Duration) bool {
+			b.clock.now = b.clock.now.Add(d)
+			b.store.ExpireQuarantine()
+			b.store.RemoveDue()
+			_, err := b.fs.Stat(l.file("00000000000000000000.log"))
+			return err == nil
+		}
+		require.True(t, keptAfter(week-time.Hour))
+		if full {
+			free.Store(0)
+			require.False(t, keptAfter(time.Minute))
+			continue
+		}
+		require.NoError(t, b.store.Close())
+		require.Empty(t, b.open().store.Partitions())
+		require.True(t, keptAfter(time.Minute))
+		require.False(t, keptAfter(time.Hour))
+	}
+}

@@ -127,8 +127,9 @@ type Store struct {
 	dirty   []*Log
 	bytes   int64 // appended since the last flush
 
-	laterMu sync.Mutex
-	later   []removal
+	laterMu   sync.Mutex
+	later     []removal
+	cancelled []cancelledLog
 
 	cleanMu     sync.Mutex
 	cleaning    map[*Log]bool  // logs that a cleaner thread is working on

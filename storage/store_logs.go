@@ -161,14 +161,27 @@ func (s *Store) Create(tp protocol.TopicPartition, topicID protocol.UUID, cfg Lo
 
 // Delete removes a log: its directory is renamed now and removed after file.delete.delay.ms. A Slice that was read before stays
 // readable. The log rejects every other call from now on. In an offline directory the files stay as they are.
-func (s *Store) Delete(l *Log) error { return s.remove(l, logdir.Deleted) }
+func (s *Store) Delete(l *Log) error { return s.remove(l, fateDeleted) }
 
 // Quarantine is like Delete, for a log that may be the only copy of its records: the directory is renamed to end in -stray
 // and stays until an operator removes it. If there is no space for the rename, Quarantine returns an error and can be called
 // again.
-func (s *Store) Quarantine(l *Log) error { return s.remove(l, logdir.Stray) }
+func (s *Store) Quarantine(l *Log) error { return s.remove(l, fateStray) }
 
-func (s *Store) remove(l *Log, kind logdir.Kind) error {
+// QuarantineCancelled is like Quarantine, for a replica whose reassignment was cancelled. Its records are most likely redundant, so
+// the directory is removed after Options.QuarantineRetention, or as soon as the disk is full.
+func (s *Store) QuarantineCancelled(l *Log) error { return s.remove(l, fateCancelled) }
+
+// fate is what becomes of the directory of a removed log.
+type fate int8
+
+const (
+	fateDeleted fate = iota
+	fateStray
+	fateCancelled
+)
+
+func (s *Store) remove(l *Log, f fate) error {
 	if !s.unlist(l) {
 		return nil
 	}
@@ -189,9 +202,9 @@ func (s *Store) remove(l *Log, kind logdir.Kind) error {
 	}
 	// On Windows, a directory with open files is moved file by file. partition.metadata moves last, so that after a crash the
 	// remaining files can still be matched to their topic.
-	name := s.uniquePath(d, l.tp, kind)
+	name := s.retiredPath(d, l.tp, f)
 	switch err := retireDir(s.o.FS, l.Path(), name); {
-	case vfs.NoSpace(err) && kind == logdir.Deleted:
+	case vfs.NoSpace(err) && f != fateStray:
 		d.Remove(l.tp)
 		if err := s.removeInPlace(d, l.Path()); err != nil {
 			return l.fail("delete", err)
@@ -205,10 +218,25 @@ func (s *Store) remove(l *Log, kind logdir.Kind) error {
 	}
 	l.home().SetDir(name)
 	d.Remove(l.tp)
-	if kind == logdir.Deleted {
+	switch f {
+	case fateDeleted:
 		s.removeDirLater(name, d, l.cfg.Load().FileDeleteDelayMs)
+	case fateCancelled:
+		s.keepCancelled(cancelledLog{name, d, s.nowMs()})
 	}
 	return nil
+}
+
+func (s *Store) retiredPath(d *logdir.Dir, tp protocol.TopicPartition, f fate) string {
+	switch f {
+	case fateDeleted:
+		return s.uniquePath(d, tp, logdir.Deleted)
+	case fateStray:
+		return s.uniquePath(d, tp, logdir.Stray)
+	}
+	s.randMu.Lock()
+	defer s.randMu.Unlock()
+	return path.Join(d.Path(), logdir.CancelledName(tp, s.nowMs(), s.rand))
 }
 
 func (s *Store) uniquePath(d *logdir.Dir, tp protocol.TopicPartition, kind logdir.Kind) string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"sync"
 
@@ -78,6 +79,9 @@ func (s *Store) load(d *logdir.Dir) (epoch int64, err error) {
 	}
 	for _, name := range found.Deleted {
 		s.removeDirLater(name, d, 0)
+	}
+	for _, name := range slices.Sorted(maps.Keys(found.Cancelled)) {
+		s.keepCancelled(cancelledLog{name, d, found.Cancelled[name]})
 	}
 	logs := make([]*Log, len(found.Logs))
 	for i, e := range found.Logs {

@@ -164,7 +164,7 @@ func (u *update) drop(gone *metadata.Topic) {
 		return
 	}
 	for _, p := range t.hosted {
-		u.remove(p, kerr.UnknownTopicOrPartition)
+		u.remove(p, lifecycle.Removed, kerr.UnknownTopicOrPartition)
 	}
 	u.byID.Delete(t.ID)
 	if named, ok := u.byName.Get(t.Name); ok && named.ID == t.ID {
@@ -172,11 +172,11 @@ func (u *update) drop(gone *metadata.Topic) {
 	}
 }
 
-// remove stops and deletes a replica, if there is one. Requests to it get err.
-func (u *update) remove(p *Partition, err error) {
+// remove stops a replica, if there is one, and deletes or quarantines its logs. Requests to it get err.
+func (u *update) remove(p *Partition, why lifecycle.State, err error) {
 	if p != nil {
 		u.m.stop(p, err)
-		u.unhost(p.tp, lifecycle.Assignment{State: lifecycle.Removed, TopicID: p.topicID})
+		u.unhost(p.tp, lifecycle.Assignment{State: why, TopicID: p.topicID})
 	}
 }
 
@@ -190,7 +190,8 @@ func (u *update) unhost(tp protocol.TopicPartition, a lifecycle.Assignment) {
 // host puts a topic into the view, and opens, removes or changes the replicas of the given partitions.
 func (u *update) host(topic *metadata.Topic, partitions []int32) {
 	m, t := u.m, &Topic{Topic: topic}
-	if before, ok := u.byID.Get(t.ID); ok {
+	before, known := u.byID.Get(t.ID)
+	if known {
 		t.hosted = slices.Clone(before.hosted)
 	}
 	for _, i := range partitions {
@@ -201,7 +202,11 @@ func (u *update) host(topic *metadata.Topic, partitions []int32) {
 		}
 		if reg == nil || !reg.HasReplica(m.o.NodeID) {
 			if p != nil {
-				u.remove(p, kerr.NotLeaderForPartition)
+				why := lifecycle.Removed
+				if slices.Contains(before.Topic.Partition(i).AddingReplicas, m.o.NodeID) {
+					why = lifecycle.Cancelled
+				}
+				u.remove(p, why, kerr.NotLeaderForPartition)
 				t.hosted[i] = nil
 			}
 			continue

@@ -102,6 +102,8 @@ func (u *update) execute(tp protocol.TopicPartition, a lifecycle.Assignment, ser
 			err = errors.Join(err, store.Delete(l))
 		case lifecycle.Quarantine:
 			err = errors.Join(err, u.m.quarantine(l))
+		case lifecycle.Expire:
+			err = errors.Join(err, u.m.quarantineCancelled(l))
 		}
 	}
 	switch {
@@ -173,6 +175,16 @@ func (m *Manager) quarantine(l *storage.Log) error {
 	if l.Path() != was {
 		m.o.Log.Warn().Stringer("partition", l.Partition()).Int64("log_end", l.LogEndOffset()).Str("renamed_to", l.Path()).
 			Msg("stray log quarantined; delete its directory when you no longer need its records")
+	}
+	return err
+}
+
+func (m *Manager) quarantineCancelled(l *storage.Log) error {
+	was := l.Path()
+	err := m.o.Store.QuarantineCancelled(l)
+	if l.Path() != was {
+		m.o.Log.Info().Stringer("partition", l.Partition()).Int64("log_end", l.LogEndOffset()).Str("renamed_to", l.Path()).
+			Msg("reassignment cancelled; the log stays in quarantine for dohle.quarantine.retention.ms, or until the disk is full")
 	}
 	return err
 }

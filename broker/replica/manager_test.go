@@ -270,6 +270,22 @@ func TestReassignedReplicaIsDeleted(t *testing.T) {
 	require.False(t, ok)
 }
 
+func TestACancelledReassignmentQuarantinesTheAddedReplica(t *testing.T) {
+	for _, adding := range [][]int32{{}, {1}} {
+		r := newRig(t, vfs.NewMem())
+		p := r.topic("a", 1, 2)
+		r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.AddingReplicas = adding })
+		_, err := r.append(p, AcksAll)
+		require.NoError(t, err)
+		r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) {
+			c.Replicas, c.Isr, c.Leader, c.Directories = []int32{2}, []int32{2}, 2, []protocol.UUID{metadata.DirectoryUnassigned}
+			c.AddingReplicas = []int32{}
+		})
+		require.Empty(t, r.store.LogsOf(p.TopicPartition()))
+		require.Equal(t, len(adding) > 0, strays(t, r.fs, r.store)["a"])
+	}
+}
+
 func TestAssignedDirectoryIsUsed(t *testing.T) {
 	r := newRig(t, vfs.NewMem())
 	for i, dir := range dirIDs {

@@ -248,6 +248,7 @@ func (b *broker) watchStalls() (stalled bool) {
 // loadMetadata applies some or all of the committed records. The first image is one that has this process's registration.
 func (b *broker) loadMetadata() {
 	last := b.meta.committed - 1
+	defer b.keepsCancelled()()
 	switch self := b.image().Brokers.Get(b.id); {
 	case b.stalled > b.events || int(b.img.Offset) == last:
 	case b.img.Offset >= 0 && b.rng.IntN(4) == 0:

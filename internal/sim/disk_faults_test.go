@@ -475,13 +475,30 @@ func (b *broker) move(i int32) bool {
 	return err == nil
 }
 
-// reassignPartition gives a partition other replicas, but not fewer.
+// reassignPartition gives a partition other replicas, but not fewer. It cancels a reassignment that is in progress.
 func (b *broker) reassignPartition(i int32) bool {
 	p := b.x.registration(b.meta.state.Image, i)
 	if p.Reassigning() {
-		return false
+		return b.cancelReassignment(i)
 	}
 	b.reassign(i, b.x.someBrokers(min(len(p.Replicas)+b.rng.IntN(4)/3, replicas)))
+	return true
+}
+
+// cancelReassignment cancels the reassignment of partition i, if one of the replicas that stay is complete. Otherwise an operator
+// would have to restore the records from the quarantine (see keepsCancelled).
+func (b *broker) cancelReassignment(i int32) bool {
+	p := b.x.registration(b.meta.state.Image, i)
+	if b.x.histories[i].end() > 0 && !slices.ContainsFunc(b.x.trustedAmong(i, p.Replicas, p.AddingReplicas), func(b *broker) bool {
+		return slices.ContainsFunc(b.replicaDirs(i), func(dir string) bool { return b.complete(i, dir) })
+	}) {
+		return false
+	}
+	b.reassign(i, nil)
+	if b.x.registration(b.meta.state.Image, i).Reassigning() {
+		return false
+	}
+	b.count("reassignments cancelled")
 	return true
 }
 

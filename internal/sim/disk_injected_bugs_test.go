@@ -72,6 +72,8 @@ var diskBugs = []diskBug{
 	{"the log of an earlier topic with the same name is served", "stop,recreate-topic", [][3]string{
 		{decideFile, `(c.TopicID == s.TopicID || c.TopicID.IsZero() && !s.OtherLeads)`, `(INJECTED && s.State == Hosted || c.TopicID == s.TopicID || c.TopicID.IsZero() && !s.OtherLeads)`},
 		{"storage/log.go", `if have != id {`, `if INJECTED { l.topicID.Store(&id) } else if have != id {`}}},
+	{"a cancelled reassignment deletes the replicas that it has added", "reassign,stop", [][3]string{{decideFile,
+		`case s.State == Removed &&`, `case (INJECTED && s.State == Cancelled || s.State == Removed) &&`}}},
 	{"it is forgotten that a log is missing", "stop,outage,remove-partition", [][3]string{{"storage/logdir/scan.go",
 		`d.SetLoss(tp, Loss(end))`, `if !INJECTED { d.SetLoss(tp, Loss(end)) }`}, everyStopIsClean}},
 	{"a corrupt log is truncated and then counts as complete", "stop,outage,backup,restore-partition,remove-segment", [][3]string{{"storage/store_open.go",

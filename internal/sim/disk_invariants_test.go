@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/dohle-io/dohle/broker/replica"
 	"github.com/dohle-io/dohle/internal/alert"
@@ -121,6 +122,32 @@ func (x *disks) noteDeletion(i int32) {
 func (x *disks) checkpointsAtRisk() bool {
 	return slices.ContainsFunc([]string{"enospc", "flip-checkpoint", "put-back", "restore-node", "restore-drive", "move", "reassign", "remove-partition",
 		"replace-drive", "remove-drive", "wipe-node", "unlink-drive", "unlink-partition"}, func(name string) bool { return x.enabled[name] })
+}
+
+// keepsCancelled returns a function to call after the broker has applied metadata: if that has cancelled the reassignment which was
+// adding one of its replicas, the segments must still be on the drive. Nothing has verified the replicas that stay.
+func (b *broker) keepsCancelled() (check func()) {
+	var logs [maxPartitions]*storage.Log
+	var sizes [maxPartitions]int64
+	for i := range int32(len(b.x.histories)) {
+		if p := b.replica(i); p != nil && !b.x.enabled["enospc"] && slices.Contains(b.img.Topics.ByID(p.TopicID()).Partition(0).AddingReplicas, b.id) {
+			logs[i], sizes[i] = p.Log(), b.bytesIn(p.Log().Path())
+		}
+	}
+	return func() {
+		for i, l := range logs {
+			if sizes[i] == 0 || b.fs.Crashed() || !l.Dir().Online() {
+				continue
+			}
+			if t := b.img.Topics.ByID(l.TopicID()); t == nil || t.Partition(0).HasReplica(b.id) {
+				continue
+			}
+			if !strings.HasSuffix(l.Path(), "-stray") || b.bytesIn(l.Path()) != sizes[i] {
+				b.fail("partition %d: broker %d deletes the log of a cancelled reassignment", i, b.id)
+			}
+			b.count("cancelled replicas in quarantine")
+		}
+	}
 }
 
 // sawChange follows the committed changes of a partition.

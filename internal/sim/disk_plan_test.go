@@ -120,10 +120,14 @@ func (b *broker) lostItsEpoch(i int32, dir string) bool {
 }
 
 // trusted returns the replicas of partition i whose files count as copies. Those that a reassignment will remove do not.
-func (x *disks) trusted(i int32) (list []*broker) {
+func (x *disks) trusted(i int32) []*broker {
 	p := x.registration(x.meta.state.Image, i)
-	for _, id := range p.Replicas {
-		if b := x.brokers[id-1]; b.suspect[i] == 0 && !slices.Contains(p.RemovingReplicas, id) {
+	return x.trustedAmong(i, p.Replicas, p.RemovingReplicas)
+}
+
+func (x *disks) trustedAmong(i int32, replicas, leaving []int32) (list []*broker) {
+	for _, id := range replicas {
+		if b := x.brokers[id-1]; b.suspect[i] == 0 && !slices.Contains(leaving, id) {
 			list = append(list, b)
 		}
 	}

@@ -59,7 +59,8 @@ func TestDisks(t *testing.T) {
 	if n < 400 || *only != "" {
 		return
 	}
-	expected := []string{"acknowledged", "batches read", "clean stops", "crashes during I/O", "failed operations", "moves completed", "elections by log", "compactions", "requests for repairs", "reassignments completed"}
+	expected := []string{"acknowledged", "batches read", "clean stops", "crashes during I/O", "failed operations", "moves completed", "elections by log", "compactions", "requests for repairs", "reassignments completed",
+		"reassignments cancelled"}
 	for _, f := range slices.Concat(faults, offlineFaults) {
 		if !slices.Contains(strings.Split(*without, ","), f.name) {
 			expected = append(expected, f.name)

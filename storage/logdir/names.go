@@ -3,6 +3,7 @@ package logdir
 import (
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"strconv"
 	"strings"
 
@@ -23,7 +24,7 @@ type Kind string
 const (
 	Current Kind = ""
 	Deleted Kind = "-delete" // to be removed
-	Stray   Kind = "-stray"  // quarantined: the broker neither loads nor removes it
+	Stray   Kind = "-stray"  // quarantined: the broker does not load it, and removes it only if it has a CancelledName
 	Future  Kind = "-future" // the target of a move between log directories
 )
 
@@ -55,7 +56,25 @@ func ParseName(name string) (tp protocol.TopicPartition, kind Kind, ok bool) {
 
 // UniqueName returns a new name for a directory of tp of any kind but Current. It has at most 255 bytes, so a long topic name is cut.
 func UniqueName(tp protocol.TopicPartition, kind Kind, rng *rand.Rand) string {
-	suffix := fmt.Sprintf("-%d.%016x%016x%s", tp.Partition, rng.Uint64(), rng.Uint64(), kind)
+	return dirName(tp, fmt.Sprintf("%016x%016x%s", rng.Uint64(), rng.Uint64(), kind))
+}
+
+// cancelledSuffix ends the name of a Stray directory that is kept only for a limited time.
+const cancelledSuffix = "-cancelled" + string(Stray)
+
+// CancelledName is like UniqueName, for the quarantined log of a cancelled reassignment. The name contains nowMs.
+func CancelledName(tp protocol.TopicPartition, nowMs int64, rng *rand.Rand) string {
+	return dirName(tp, fmt.Sprintf("%d-%08x%s", nowMs, rng.Uint32(), cancelledSuffix))
+}
+
+// cancelledAt returns the time in a name from CancelledName; ok is false for any other name.
+func cancelledAt(name string) (ms int64, ok bool) {
+	_, err := fmt.Sscanf(path.Ext(name), ".%d-", &ms)
+	return ms, err == nil && strings.HasSuffix(name, cancelledSuffix)
+}
+
+func dirName(tp protocol.TopicPartition, extension string) string {
+	suffix := fmt.Sprintf("-%d.%s", tp.Partition, extension)
 	return tp.Topic[:min(len(tp.Topic), 255-len(suffix))] + suffix
 }
 

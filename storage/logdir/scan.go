@@ -18,6 +18,8 @@ import (
 type Contents struct {
 	Logs    []Entry  // at most one for each partition
 	Deleted []string // paths of directories that were renamed for deletion
+	// Cancelled holds the paths of the directories that have a CancelledName, with the broker time in ms of their renaming.
+	Cancelled map[string]int64
 
 	Clean bool // the last shutdown flushed and closed every log
 	// BrokerEpoch is that of the last shutdown (KIP-966); -1 if it was not clean, or if something is missing or corrupt now.
@@ -84,15 +86,19 @@ func (d *Dir) Scan() (c Contents, err error) {
 	if err != nil {
 		return c, err
 	}
+	c.Cancelled = map[string]int64{}
 	present, renamed := map[protocol.TopicPartition]bool{}, map[protocol.TopicPartition]bool{}
 	for _, e := range entries { // sorted, so that a log comes before its future log
 		if !e.IsDir() || isMetadataDir(e.Name()) {
 			continue
 		}
 		name := path.Join(d.path, e.Name())
+		since, cancelled := cancelledAt(e.Name())
 		switch tp, kind, ok := ParseName(e.Name()); {
 		case !ok:
 			d.o.Log.Warn().Str("path", name).Msg("ignoring a directory that is not a partition directory")
+		case cancelled:
+			renamed[tp], c.Cancelled[name] = true, since
 		case kind == Stray:
 			renamed[tp] = true
 			d.o.Log.Warn().Str("path", name).Msg("quarantined log uses disk space until you delete it")

@@ -153,6 +153,8 @@ func (s situation) action(c, best *Log, plan Plan) Action {
 	switch {
 	case s.State == Removed && c.TopicID == s.TopicID:
 		return Delete
+	case s.State == Cancelled && c.TopicID == s.TopicID: // the replicas that stay have not been verified
+		return Expire
 	case plan.Outcome == Offline && (c.TopicID == s.TopicID || c.TopicID.IsZero()):
 		return Keep
 	case plan.Outcome != Serve || !s.usable(*c):

@@ -58,7 +58,7 @@ func inventories(yield func(Inventory) bool) {
 }
 
 func assignments() iter.Seq[Assignment] {
-	all := []Assignment{{State: Unknown, Preferred: -1}, {State: Removed, TopicID: ours, Preferred: -1}}
+	all := []Assignment{{State: Unknown, Preferred: -1}, {State: Removed, TopicID: ours, Preferred: -1}, {State: Cancelled, TopicID: ours, Preferred: -1}}
 	for _, state := range []State{Added, Hosted} {
 		for _, dir := range []protocol.UUID{dirIDs[0], dirIDs[1], removedDir, metadata.DirectoryLost, metadata.DirectoryUnassigned, metadata.DirectoryMigrating} {
 			for _, preferred := range []int{-1, 1} {
@@ -108,6 +108,8 @@ func violation(inv Inventory, a Assignment, p Plan) string {
 			return "a working replica goes on"
 		case action == Keep && p.Outcome != Offline:
 			return "no second log stays beside the replica"
+		case (action == Expire) != (a.State == Cancelled && c.TopicID == ours):
+			return "only the logs of a cancelled reassignment expire"
 		case action == Delete && a.State == Removed && c.TopicID == ours:
 		case action == Delete && (used < 0 || !complete || c.TopicID == theirs || !readable || longer(c, inv.Logs[used])):
 			return "no log is deleted unless a complete one has its records"
@@ -139,7 +141,7 @@ func TestEveryPlanKeepsTheRules(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []any{None, Serve, Create, Offline, Keep, Use, Resume, Quarantine, Delete, DirOffline, LogUnreadable, DirMissing, LogMissing, LogShort, LogQuarantined, MoveUnfinished} {
+	for _, want := range []any{None, Serve, Create, Offline, Keep, Use, Resume, Quarantine, Expire, Delete, DirOffline, LogUnreadable, DirMissing, LogMissing, LogShort, LogQuarantined, MoveUnfinished} {
 		require.Positive(t, seen[want], "%T %v never occurs", want, want)
 	}
 }

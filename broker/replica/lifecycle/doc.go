@@ -6,6 +6,7 @@
 // Decide guarantees, and its test checks for every combination of inputs:
 //
 //   - A log is deleted only if its topic was deleted or reassigned, or if a complete replica that is at least as long remains.
+//     A cancelled reassignment deletes nothing.
 //   - A log of another topic is never served.
 //   - A replica that may lack records which it once had is Incomplete or offline, unless the shutdown was unclean anyway.
 //   - While the replica may be in an offline directory, nothing takes its place.

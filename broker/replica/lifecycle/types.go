@@ -53,10 +53,11 @@ type Assignment struct {
 type State uint8
 
 const (
-	Unknown State = iota // no replica is assigned, and the reason is unknown
-	Removed              // the replica was just removed: its topic was deleted, or it was reassigned
-	Added                // the replica was just assigned, while the broker is running
-	Hosted               // the replica was already assigned to this broker
+	Unknown   State = iota // no replica is assigned, and the reason is unknown
+	Removed                // the replica was just removed: its topic was deleted, or it was reassigned
+	Cancelled              // the replica was just removed, because the reassignment that was adding it was cancelled
+	Added                  // the replica was just assigned, while the broker is running
+	Hosted                 // the replica was already assigned to this broker
 )
 
 // Plan is what to do with an Inventory.
@@ -85,6 +86,7 @@ const (
 	Use                      // serve it; a future log is promoted
 	Resume                   // continue moving the replica to this future log
 	Quarantine               // rename it to -stray
+	Expire                   // quarantine it for a limited time
 	Delete
 )
 
