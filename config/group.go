@@ -34,8 +34,8 @@ func bounds(name string) (low, high string) {
 	return low, high
 }
 
-// Limits returns the group config for which the broker config name is a bound, and a word for the documentation: "Least" for a
-// lower bound, "Greatest" for an upper bound. It returns nil if name is not such a bound.
+// Limits returns the group config for which the broker config name is a bound, and a word for the documentation: "Minimum" for a
+// lower bound, "Maximum" for an upper bound. It returns nil if name is not such a bound.
 func Limits(name string) (key *Row, word string) {
 	if !strings.HasPrefix(name, "group.") {
 		return nil, ""
@@ -43,9 +43,9 @@ func Limits(name string) (key *Row, word string) {
 	for _, limited := range bounded {
 		switch low, high := bounds(limited); name {
 		case low:
-			return GroupRow(limited), "Least"
+			return GroupRow(limited), "Minimum"
 		case high:
-			return GroupRow(limited), "Greatest"
+			return GroupRow(limited), "Maximum"
 		}
 	}
 	return nil, ""

@@ -28,11 +28,11 @@ Generated from ''metrics/table.go'' by ''go test ./metrics -run Documentation -u
 | ''/debug/pprof/'' | Go's profiler, with ''dohle.metrics.profiling=true'' |
 
 Nothing can be changed through this address, but anybody who can reach it can read the names of topics, groups and clients. Several brokers of one process
-(''dohle dev --brokers 3'') have consecutive ports. On a loopback address the Host of a request must be an IP address, localhost or the
+(''dohle dev --brokers 3'') have consecutive ports. On a loopback address, the Host header of a request must be an IP address, localhost or the
 configured name, so that no web page in a browser on the same machine can read it.
 
 The names are those of Apache Kafka's JMX metrics as the Prometheus JMX exporter writes them with its usual rules, and those of
-kafka_exporter for consumer groups, so that existing dashboards and alerts keep working. Nothing is computed between two requests.
+kafka_exporter for consumer groups, so that existing dashboards and alerts keep working. Values are computed only when they are scraped.
 Counters begin at 0 when the process starts. [grafana/dohle.json](grafana/dohle.json) is a dashboard for Grafana.
 
 | Metric | Labels | Description | In Apache Kafka |
@@ -42,11 +42,11 @@ Counters begin at 0 when the process starts. [grafana/dohle.json](grafana/dohle.
 const whatClientsPush = `
 ## What clients push
 
-Java clients from 3.7, librdkafka from 2.5 and franz-go from 1.19 push metrics of their own (KIP-714), once somebody has subscribed to them:
+Java clients from 3.7, librdkafka from 2.5 and franz-go from 1.19 push metrics of their own (KIP-714), once you have created a subscription:
 
     kafka-client-metrics.sh --bootstrap-server localhost:9092 --alter --name all --metrics org.apache.kafka. --interval 30000
 
-They are then part of ''/metrics'', at the broker that the client pushes to: ''org.apache.kafka.producer.record.send.total'' as
+They are then part of ''/metrics'', at the broker that the client pushes to. For example, ''org.apache.kafka.producer.record.send.total'' becomes
 ''kafka_client_producer_record_send_total''. Each series has the labels ''client_id'' and ''client_instance_id'', and those that the client
 gives it, such as ''topic''. ''kafka_client_info'' says more about each client: its software, its address, its group or transactional id.
 

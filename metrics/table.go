@@ -206,7 +206,7 @@ var Table = [metricCount]Metric{
 	budgetUsed:       {"dohle_budget_used_bytes", gauge, "budget", "Estimated memory of one kind of client state. Metadata counts on the active controller.", "-"},
 	budgetLimit:      {"dohle_budget_limit_bytes", gauge, "budget", "Limit of the memory budget. One principal can use three quarters.", "-"},
 	budgetRejections: {"dohle_budget_rejections_total", counter, "budget", "Allocations that the memory budget rejected. Should be 0.", "-"},
-	omittedSeries:    {"dohle_metrics_omitted_series", gauge, "", "Series of topics and groups that this page omits because of the budget http. Should be 0.", "-"},
+	omittedSeries:    {"dohle_metrics_omitted_series", gauge, "", "Series of topics and groups that were omitted because the memory budget named http is used up. Should be 0.", "-"},
 
 	processCPU:    {"process_cpu_seconds_total", counter, "", "CPU time of the process. Linux only.", "Prometheus' usual name"},
 	processMemory: {"process_resident_memory_bytes", gauge, "", "Resident memory of the process. Linux only.", "Prometheus' usual name"},
