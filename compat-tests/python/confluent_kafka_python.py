@@ -24,7 +24,7 @@ with open(path, "rb") as lines:
         producer.poll(0)
 producer.flush()
 if failed:
-    sys.exit(f"{len(failed)} records were refused: {failed[0]}")
+    sys.exit(f"{len(failed)} records were rejected: {failed[0]}")
 
 consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "none", "enable.auto.commit": False})
 _, end = consumer.get_watermark_offsets(TopicPartition(topic, 0), timeout=120)
