@@ -152,6 +152,7 @@ func (b *Broker) open(ctx context.Context) error {
 		}
 	}
 	b.watchDisks()
+	b.waitForDescriptors()
 	if err := b.openStore(codecs); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage/producer"
 	"github.com/dohle-io/dohle/storage/segment"
@@ -389,11 +390,14 @@ func (l *Log) activateLocked() error {
 }
 
 // failRead handles an error from reading the end of the log. Corrupt bytes take this log out of service; a failed read
-// takes the whole directory offline.
+// takes the whole directory offline, unless it only lacked a file descriptor.
 func (l *Log) failRead(err error) error {
 	err = fmt.Errorf("%s: %w", l.tp, storageErr(err))
 	if _, corrupt := asCorrupt(err); corrupt {
 		l.needsReload(err)
+		return err
+	}
+	if vfs.NoDescriptors(err) { // nothing has changed
 		return err
 	}
 	return l.fail("read", err)

@@ -276,6 +276,7 @@ func (s *Store) clean(ctx context.Context, w *cleaner.Worker, j *cleanJob) bool 
 		l.cleanRejectedMs.Store(s.nowMs())
 		s.o.CleanerLog.Warn().Str("partition", l.home().Partition).Msg("not enough disk space to compact the log; retrying when there " +
 			"is more, or in an hour")
+	case vfs.NoDescriptors(err): // a segment could not be opened for reading; a later pass tries again
 	case errors.As(err, new(cleaner.DiskError)):
 		_ = l.fail("clean", err)
 	default:

@@ -198,3 +198,18 @@ func TestASliceWithGapsCanBeReadAfterItsSegmentIsDeleted(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, int64(5), record.Batch(got).BaseOffset())
 }
+
+// Loading the index of the active segment is a read, which does not wait for a file descriptor.
+func TestAnAppendThatCannotOpenItsSegmentIsRejected(t *testing.T) {
+	disk := vfs.NewFault(vfs.NewMem())
+	b := newTestStore(t, disk).open()
+	mustAppend(t, b.log(), batchOf(1, 9, 1))
+	require.NoError(t, b.store.Close())
+	l := newTestStore(t, disk).open().log()
+	l.Files.EvictHalf()
+	heal := disk.Fail(vfs.Rule{Kinds: vfs.KindOpen, Nth: 1, Last: -1, Err: syscall.EMFILE})
+	_, err := l.AppendAsLeader(batchOf(1, 9, 1), 0, AppendOptions{})
+	require.ErrorIs(t, err, syscall.EMFILE)
+	heal()
+	mustAppend(t, l, batchOf(1, 9, 1))
+}

@@ -15,7 +15,7 @@ const WriteOutStep = 8 << 20
 // the records once the log has published Tail. On an error nothing counts as written; if the disk is full (vfs.NoSpace), the
 // file is as it was.
 func (seg *Segment) Append(records []byte) error {
-	f, err := seg.home.Files.acquire(&seg.file, seg.logName, true)
+	f, err := seg.home.Files.acquireToWrite(&seg.file, seg.logName, true)
 	if err != nil {
 		return err
 	}

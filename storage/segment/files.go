@@ -1,11 +1,9 @@
 package segment
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"sync"
-	"syscall"
 
 	"github.com/dohle-io/dohle/internal/vfs"
 )
@@ -13,7 +11,7 @@ import (
 // Files limits how many segment files are open. A file is opened when it is first used. When the limit is reached, an
 // unused file is closed; the clock algorithm selects it, so that using a file takes no shared lock.
 type Files struct {
-	fs    vfs.FS
+	fs    *vfs.Waiting
 	limit int
 
 	mu   sync.Mutex
@@ -40,13 +38,15 @@ func (h *handle) isGone() bool {
 }
 
 // NewFiles keeps at most limit files open, unless more are in use at once.
-func NewFiles(fs vfs.FS, limit int) *Files { return &Files{fs: fs, limit: max(limit, 8)} }
+func NewFiles(fs vfs.FS, limit int) *Files {
+	return &Files{fs: vfs.WaitingOf(fs), limit: max(limit, 8)}
+}
 
 // FS is the file system that the files are on.
 func (c *Files) FS() vfs.FS { return c.fs }
 
 // acquire returns h's file, which stays open until release. If necessary it opens the file for reading and writing
-// under name(). With create, a missing file is created.
+// under name(). With create, a missing file is created. It does not wait for a file descriptor, since a reader may hold many.
 func (c *Files) acquire(h *handle, name func() string, create bool) (vfs.File, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -58,9 +58,9 @@ func (c *Files) acquire(h *handle, name func() string, create bool) (vfs.File, e
 		if create {
 			flag |= os.O_CREATE
 		}
-		f, err := c.fs.OpenFile(name(), flag, vfs.FileMode)
-		for (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && c.evictHalf() {
-			f, err = c.fs.OpenFile(name(), flag, vfs.FileMode)
+		f, err := c.fs.FS.OpenFile(name(), flag, vfs.FileMode)
+		for vfs.NoDescriptors(err) && c.EvictHalf() {
+			f, err = c.fs.FS.OpenFile(name(), flag, vfs.FileMode)
 		}
 		if err != nil {
 			return nil, err
@@ -71,6 +71,12 @@ func (c *Files) acquire(h *handle, name func() string, create bool) (vfs.File, e
 	h.pins++
 	h.used = true
 	return h.file, nil
+}
+
+// acquireToWrite is like acquire, but waits for a file descriptor if the file system is a *vfs.Waiting. Readers of h do not wait with it.
+func (c *Files) acquireToWrite(h *handle, name func() string, create bool) (f vfs.File, err error) {
+	err = c.fs.Retry(func() error { f, err = c.acquire(h, name, create); return err })
+	return f, err
 }
 
 // release ends one use.
@@ -120,8 +126,8 @@ func (c *Files) add(h *handle) {
 	c.open = append(c.open, h)
 }
 
-// evictHalf closes up to half of the files, because the process has run out of descriptors. It reports whether it closed any.
-func (c *Files) evictHalf() bool {
+// EvictHalf closes up to half of the files, because the process has run out of descriptors. It reports whether it closed any.
+func (c *Files) EvictHalf() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := len(c.open)

@@ -58,7 +58,7 @@ func (seg *Segment) Collect(active, closing bool) (w Unflushed, ok bool) {
 func (w *Unflushed) Write(indexBytes int32, sync bool) error {
 	seg := w.seg
 	if sync {
-		f, err := seg.home.Files.acquire(&seg.file, seg.logName, w.empty) // an empty segment may have no file yet
+		f, err := seg.home.Files.acquireToWrite(&seg.file, seg.logName, w.empty) // an empty segment may have no file yet
 		if err != nil {
 			return err
 		}

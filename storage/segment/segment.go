@@ -139,7 +139,7 @@ func (seg *Segment) release() { seg.home.Files.release(&seg.file) }
 
 // Create creates the segment's file, empty. An existing file of that name is a leftover that recovery has discarded.
 func (seg *Segment) Create() error {
-	f, err := seg.home.Files.acquire(&seg.file, seg.logName, true)
+	f, err := seg.home.Files.acquireToWrite(&seg.file, seg.logName, true)
 	if err != nil {
 		return err
 	}

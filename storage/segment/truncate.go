@@ -25,7 +25,7 @@ func (v View) Truncate(offset, jitter int64) (_ Truncation, err error) {
 	if r, ok := v.RangeAt(offset); ok {
 		offset = r.First
 	}
-	f, err := seg.home.Files.acquire(&seg.file, seg.logName, true)
+	f, err := seg.home.Files.acquireToWrite(&seg.file, seg.logName, true)
 	if err != nil {
 		return Truncation{}, err
 	}
@@ -83,7 +83,7 @@ func (v View) Truncate(offset, jitter int64) (_ Truncation, err error) {
 func (t Truncation) Do() error {
 	old, left := t.old, t.Left
 	old.cut.Store(true)
-	f, err := left.home.Files.acquire(&left.file, left.logName, true)
+	f, err := left.home.Files.acquireToWrite(&left.file, left.logName, true)
 	if err != nil {
 		return err
 	}

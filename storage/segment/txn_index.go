@@ -103,7 +103,7 @@ func (seg *Segment) txnsOnDisk() bool {
 }
 
 func (seg *Segment) loadTxns(want txnIndex) (txnIndex, error) {
-	fsys, name, owner := seg.home.Files.fs, seg.path(TxnIndexSuffix), seg.home.owner()
+	fsys, name, owner := seg.home.Files.fs.FS, seg.path(TxnIndexSuffix), seg.home.owner() // a fetch must not wait for a descriptor
 	b, err := vfs.ReadFile(fsys, name, maxTxnIndex)
 	var list []AbortedTxn
 	if err == nil {

@@ -120,7 +120,7 @@ type Swap struct {
 // Open starts a swap. It keeps the segment's .cleaned log file open until Swap.Close, so that the file can be read while fsys
 // renames it.
 func (seg *Segment) Open(fsys vfs.FS) (Swap, error) {
-	_, err := seg.home.Files.acquire(&seg.file, func() string { return seg.path(LogSuffix + CleanedSuffix) }, false)
+	_, err := seg.home.Files.acquireToWrite(&seg.file, func() string { return seg.path(LogSuffix + CleanedSuffix) }, false)
 	return Swap{fsys, seg}, err
 }
 
