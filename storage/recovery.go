@@ -84,7 +84,7 @@ func (l *Log) load(s loadState) error {
 			start = s.logStart
 		case len(l.writtenEpochs) > 0: // epochs below the log start are dropped no later than the files of deleted segments
 			start = max(l.writtenEpochs[0].start, s.logStart)
-		case s.knownStart && (!s.clean || s.recoveryPoint > s.logStart), !s.clean && !hasEpochs && s.recoveryPoint == 0 && !l.TopicID().IsZero(): // in the second case the log was never flushed
+		case s.knownStart && (!s.clean || s.recoveryPoint > s.logStart), !hasEpochs && s.recoveryPoint == 0 && !l.TopicID().IsZero(): // in the second case the log was never flushed
 			start = s.logStart
 		}
 		if err := l.markMissing(files, &m, missingSegments(files, &m, s.logStart, start)); err != nil {
