@@ -187,3 +187,30 @@ func TestAWaitThatTimesOutFailsTheTest(t *testing.T) {
 		dohletest.Start(tb, dohletest.WaitTimeout(time.Millisecond)).WaitInSync("orders")
 	}))
 }
+
+// The interim leader truncates its empty epoch. The response that confirms the result has no news, so an incremental fetch omits it.
+func TestAFollowerOfAnIdlePartitionIsReadableAfterALeaderChange(t *testing.T) {
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		c := dohletest.StartCluster(t, 3, dohletest.Net(n))
+		createTopicOn(t, c.Broker(1), "idle", 1, 2, 3)
+		write(t, c, "idle", 5)
+		c.Stop(1)
+		c.Restart(1)
+		c.WaitInSync("idle")
+		elect := kmsg.NewPtrElectLeadersRequest()
+		elect.TimeoutMillis = 10_000
+		require.Zero(t, ask[*kmsg.ElectLeadersResponse](t, c.Broker(1), elect).ErrorCode)
+		time.Sleep(10 * time.Second)
+		require.Equal(t, 1, c.Leader("idle", 0))
+
+		fetch, topic, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
+		partition.PartitionMaxBytes = 1 << 20
+		topic.Topic, topic.TopicID, topic.Partitions = "idle", topicIDs(t, c.Broker(1))["idle"], append(topic.Partitions, partition)
+		fetch.Topics = append(fetch.Topics, topic)
+		for id := 1; id <= 3; id++ {
+			got := ask[*kmsg.FetchResponse](t, c.Broker(id), fetch).Topics[0].Partitions[0]
+			require.Zero(t, got.ErrorCode, "broker %d", id)
+			require.EqualValues(t, 5, got.HighWatermark, "broker %d", id)
+		}
+	})
+}

@@ -111,12 +111,18 @@ func (f *fetcher) takeChanges() {
 		f.parts[k] = &fetchedPartition{p: p}
 		f.changed[k] = f.parts[k]
 		_, known := f.session.known[k]
-		full = full || known && p.Incomplete()
+		full = full || known && (p.Incomplete() || !p.Readable())
 	}
-	if full { // an incomplete replica needs a response, and an incremental one omits idle partitions
-		f.session.reset()
-		f.allChanged()
+	if full {
+		f.fetchAll()
 	}
+}
+
+// fetchAll makes the next request a full fetch. A replica becomes complete and readable only through a response, and an incremental
+// response omits idle partitions.
+func (f *fetcher) fetchAll() {
+	f.session.reset()
+	f.allChanged()
 }
 
 // holdBack pauses throttled, out-of-sync replicas while the follower throttle is exceeded. Partitions that are part of the
@@ -258,6 +264,7 @@ func (f *fetcher) handle(r response, now time.Time) (outOfRange []*fetchedPartit
 	if r.number == f.sent && !f.session.opened(r.resp.SessionID) {
 		f.allChanged()
 	}
+	truncated := false
 	for i := range r.resp.Topics {
 		t := &r.resp.Topics[i]
 		for j := range t.Partitions {
@@ -270,6 +277,7 @@ func (f *fetcher) handle(r response, now time.Time) (outOfRange []*fetchedPartit
 			switch err := f.apply(x, known.at, &t.Partitions[j]); {
 			case err == nil:
 				x.backoff, x.warned = backoff{}, ""
+				truncated = truncated || t.Partitions[j].DivergingEpoch.Epoch >= 0
 			case errors.Is(err, kerr.OffsetOutOfRange):
 				x.waits, x.until = true, time.Time{}
 				outOfRange = append(outOfRange, x)
@@ -280,6 +288,9 @@ func (f *fetcher) handle(r response, now time.Time) (outOfRange []*fetchedPartit
 					Int64("offset", known.at.Offset).Msg("failed to replicate records")
 			}
 		}
+	}
+	if truncated {
+		f.fetchAll()
 	}
 	return outOfRange
 }
@@ -299,8 +310,7 @@ func (f *fetcher) restart(now time.Time, err error) {
 	if errors.Is(err, kerr.FetchSessionIDNotFound) {
 		f.session.id = 0
 	}
-	f.session.reset()
-	f.allChanged()
+	f.fetchAll()
 	if f.pause.wait == 0 && errors.Is(err, kerr.InvalidFetchSessionEpoch) { // the two requests in flight arrived out of order
 		f.pause.wait = firstBackoff
 		return
