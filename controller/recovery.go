@@ -27,10 +27,11 @@ type partitionKey struct {
 }
 
 // logReports holds the log reports of a broker's last heartbeat. They stay valid after its session expires, because a log
-// does not grow while the partition has no leader.
+// does not grow while the partition has no leader, unless an operator restores it; see compareLogs.
 type logReports struct {
 	broker      int32
 	brokerEpoch int64
+	asOf        int64 // end offset of the metadata log when they arrived
 	of          map[partitionKey]metadata.LogReport
 	verdicts    map[partitionKey]metadata.LogReport // log verification results for reassignments; not included in the field of
 }
@@ -57,7 +58,7 @@ func (s *Sessions) dropReports(broker int32) {
 // b.
 func (s *State) withReports(b *metadata.Broker, reports []metadata.LogReport) *State {
 	next := *s
-	next.incoming = &logReports{broker: b.ID, brokerEpoch: b.Epoch, of: map[partitionKey]metadata.LogReport{}, verdicts: map[partitionKey]metadata.LogReport{}}
+	next.incoming = &logReports{broker: b.ID, brokerEpoch: b.Epoch, asOf: s.NextOffset, of: map[partitionKey]metadata.LogReport{}, verdicts: map[partitionKey]metadata.LogReport{}}
 	for _, r := range reports {
 		if key := (partitionKey{r.TopicID, r.Partition}); r.Verdict == metadata.Unverified {
 			next.incoming.of[key] = r
@@ -111,13 +112,24 @@ type logComparison struct {
 // compareLogs finds the replica with the most complete reported log. Among equal logs it prefers, in this order: a replica
 // that has not lost records, one that can lead, the higher log start offset (a restored log may have missed a DeleteRecords),
 // and the earlier position in replicas.
+//
+// A report from before the last of these brokers registered takes part, but also counts as missing until it is repeated: its broker may
+// have been stopped meanwhile, and its log restored.
 func (c *change) compareLogs(replicas []int32) logComparison {
-	v := logComparison{best: noLeader}
+	v, newest := logComparison{best: noLeader}, int64(-1)
+	for _, id := range replicas {
+		if b := c.s.Image.Brokers.Get(id); b != nil {
+			newest = max(newest, b.Epoch)
+		}
+	}
 	for _, id := range replicas {
 		r, ok := c.s.report(id, partitionKey{c.topic, c.index})
 		if !ok || r.LeaderEpoch != c.old.LeaderEpoch {
 			v.missing = append(v.missing, id)
 			continue
+		}
+		if c.s.reportsOf(id).asOf < newest {
+			v.missing = append(v.missing, id)
 		}
 		if r.Incomplete {
 			v.incomplete = append(v.incomplete, id)

@@ -94,7 +94,7 @@ type Machine struct {
 type local struct {
 	valid       bool
 	topics      metadata.TopicsImage
-	self        *metadata.Broker
+	brokers     metadata.BrokersImage
 	dirs        Dirs
 	outdated    bool                              // see lacksDirs
 	assignments *kmsg.AssignReplicasToDirsRequest // nil once acknowledged
@@ -175,16 +175,17 @@ func (m *Machine) Next(now time.Time, img *metadata.Image) (req kmsg.Request, wa
 
 // observe updates m.local, and reports whether it has news that must not wait for the next regular heartbeat.
 func (m *Machine) observe(img *metadata.Image) (urgent bool) {
-	l, dirs, self := &m.local, m.o.Dirs(), img.Brokers.Get(m.o.NodeID)
+	l, dirs := &m.local, m.o.Dirs()
 	outdated := lacksDirs(img, m.o.NodeID)
 	urgent = !slices.Equal(dirs.Offline, l.dirs.Offline) || !slices.Equal(dirs.Cordoned, l.dirs.Cordoned) || outdated && !l.outdated
 	l.dirs, l.outdated = dirs, outdated
-	if l.valid && l.topics == img.Topics && l.self == self {
+	if l.valid && l.topics == img.Topics && l.brokers == img.Brokers {
 		return urgent
 	}
 	reports := m.o.Replicas.LogReports()
-	urgent = urgent || !slices.Equal(reports, l.reports)
-	l.valid, l.topics, l.self, l.assignments, l.reports = true, img.Topics, self, m.o.Replicas.Assignments(), reports
+	// After another broker has registered, an election by log waits until the reports are repeated.
+	urgent = urgent || !slices.Equal(reports, l.reports) || len(reports) > 0 && l.brokers != img.Brokers
+	l.valid, l.topics, l.brokers, l.assignments, l.reports = true, img.Topics, img.Brokers, m.o.Replicas.Assignments(), reports
 	return urgent
 }
 
