@@ -23,7 +23,8 @@ import (
 // Needs:     DESCRIBE on TOPIC; CREATE on CLUSTER or TOPIC for auto-creation; DESCRIBE on CLUSTER to see operations
 // Differs from Kafka: topics are returned in request order, or sorted by name if all are requested; the reported
 // controller is this broker while it is unfenced, where Kafka picks a random live broker; the request waits briefly for
-// an auto-created topic, where Kafka first returns UNKNOWN_TOPIC_OR_PARTITION.
+// an auto-created topic, where Kafka first returns UNKNOWN_TOPIC_OR_PARTITION; if all brokers are fenced they are all
+// listed, where Kafka lists none.
 var metadataRow = defineTableRaw(0, 13, OnBroker, (*Dispatcher).metadata)
 
 func (d *Dispatcher) metadata(c *server.Ctx, req *kmsg.MetadataRequest) server.Response {

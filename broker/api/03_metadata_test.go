@@ -130,6 +130,27 @@ func TestMetadataNamesLiveBrokersOfTheListener(t *testing.T) {
 	assert.Equal(t, "four-i", resp.Brokers[2].Host)
 }
 
+// The last broker is fenced at the end of its controlled shutdown, while it still handles requests. A librdkafka client that
+// gets an empty list of brokers then does not reconnect after the restart.
+func TestMetadataNamesFencedBrokersIfNoneIsLive(t *testing.T) {
+	d := pictured(t, nil, append(topicRecords("a", metadata.PartitionRecord{Replicas: []int32{1}, Leader: -1}),
+		&metadata.BrokerRegistrationChangeRecord{BrokerId: 1, BrokerEpoch: 1, Fenced: 1},
+		&metadata.BrokerRegistrationChangeRecord{BrokerId: 2, BrokerEpoch: 2, Fenced: 1})...)
+	all := metadataRequest(13)
+	all.Topics = nil
+	for _, req := range []*kmsg.MetadataRequest{metadataRequest(13, "a"), all} {
+		for listener, want := range map[string][]string{"PLAINTEXT": {"one", "two", "three"}, "INTERNAL": {"four-i"}} {
+			resp := put[*kmsg.MetadataResponse](t, d, listener, false, req)
+			var hosts []string
+			for _, b := range resp.Brokers {
+				hosts = append(hosts, b.Host)
+			}
+			assert.Equal(t, want, hosts, listener)
+			assert.Equal(t, kerr.LeaderNotAvailable.Code, resp.Topics[0].Partitions[0].ErrorCode)
+		}
+	}
+}
+
 func TestMetadataOfAllTopics(t *testing.T) {
 	d := pictured(t, nil, append(topicRecords("b", metadata.PartitionRecord{Replicas: []int32{1}, Leader: 1}), topicRecords("a", metadata.PartitionRecord{Replicas: []int32{1}, Leader: 1})...)...)
 	names := func(resp *kmsg.MetadataResponse) (out []string) {

@@ -69,6 +69,9 @@ type nodeCache struct {
 }
 
 // of returns the brokers that are not fenced and listen on listener, by id. The slice must not be written to.
+//
+// If all of them are fenced, as at the end of the last broker's controlled shutdown, it returns the fenced ones. Clients
+// replace the addresses that they know with this list, and after an empty one librdkafka may never connect again.
 func (n *nodeCache) of(img *metadata.Image, listener string) []kmsg.MetadataResponseBroker {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -78,14 +81,23 @@ func (n *nodeCache) of(img *metadata.Image, listener string) []kmsg.MetadataResp
 	if nodes, ok := n.byListener[listener]; ok {
 		return nodes
 	}
+	nodes := nodesOn(img, listener, false)
+	if len(nodes) == 0 {
+		nodes = nodesOn(img, listener, true)
+	}
+	n.byListener[listener] = nodes
+	return nodes
+}
+
+// nodesOn returns either the fenced or the unfenced brokers that listen on listener, by id.
+func nodesOn(img *metadata.Image, listener string, fenced bool) []kmsg.MetadataResponseBroker {
 	nodes := make([]kmsg.MetadataResponseBroker, 0, img.Brokers.Len())
 	for b := range img.Brokers.All() {
-		if e, ok := b.Endpoint(listener); ok && !b.Fenced {
+		if e, ok := b.Endpoint(listener); ok && b.Fenced == fenced {
 			node := kmsg.NewMetadataResponseBroker()
 			node.NodeID, node.Host, node.Port, node.Rack = b.ID, e.Host, int32(e.Port), b.Rack
 			nodes = append(nodes, node)
 		}
 	}
-	n.byListener[listener] = nodes
 	return nodes
 }
