@@ -143,6 +143,7 @@ steps.run((bootstrap, topic) => {
     group: () => group('group', {}),
     'group-consumer': () => group('group-consumer', { 'group.protocol': 'consumer' }),
     'delete-records': async () => {
+      await admin.listTopics(); // refreshes the metadata after the restart: see "librdkafka after a restart" in README.md
       const [p] = await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '5' }] });
       return `partition 0 starts at ${p.lowWatermark}`;
     },

@@ -130,6 +130,7 @@ class Client:
         return self.group("group-consumer", "consumer")
 
     def delete_records(self):
+        self.list_topics()  # refreshes the metadata after the restart: see "librdkafka after a restart" in README.md
         p = TopicPartition(self.topic, 0, 5)
         return f"partition 0 starts at {self.admin.delete_records([p])[p].result(steps.PATIENCE).low_watermark}"
 

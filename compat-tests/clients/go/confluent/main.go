@@ -281,6 +281,10 @@ func main() {
 		"group":          func() (string, error) { return c.group("group", "classic") },
 		"group-consumer": func() (string, error) { return c.group("group-consumer", "consumer") },
 		"delete-records": func() (string, error) {
+			// Refresh the metadata after the restart: see "librdkafka after a restart" in README.md.
+			if _, err := admin.GetMetadata(nil, true, 30000); err != nil {
+				return "", err
+			}
 			res, err := admin.DeleteRecords(deadline(), []kafka.TopicPartition{{Topic: &topic, Partition: 0, Offset: 5}})
 			if err != nil {
 				return "", err
