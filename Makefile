@@ -54,7 +54,7 @@ compat: build compat-tests/kafka/classpath.txt ## the same requests to Apache Ka
 	$(if $(RUN),,$(COMPAT) run -a kafka -b dohle -generate $(if $(LONG),20000,5000) -seed $(or $(SEED),1) $(if $(ONLY),-only '$(ONLY)') -report report)
 	cd compat-tests && set -o pipefail && export COMPAT_PAIR=$(if $(LONG),10000) && \
 	  run() { $(COMPAT_TEST) -timeout $(if $(LONG),90m,60m) $(if $(RUN),-run '$(RUN)') "$$@" 2>&1 | { grep --line-buffered -vE '^(=== |PASS$$|\? )|no tests to run' || true; }; } && \
-	  { run $(if $(LONG)$(RUN),$$($(GO) list ./... | grep -v /suites/),$(if $(SKIP_CLIENTS),-skip '^TestClients$$/all/$(SKIP_CLIENTS)') ./clients); status=$$?; $(STATIC) run ./suites/...; exit $$(($$? | status)); }
+	  { run $(if $(LONG)$(RUN),$$($(GO) list ./... | grep -v /suites/),./clients); status=$$?; $(STATIC) run ./suites/...; exit $$(($$? | status)); }
 
 kafka: ## download Apache Kafka and create compat-tests/kafka/bin with its shell tools
 	$(COMPAT) kafka install
