@@ -7,7 +7,8 @@
 // A repair works in rounds. A round fetches each range from the other replicas, leader or not, using the debugging replica
 // id, which Apache Kafka also supports. Parts of a range may come from different replicas. A batch is accepted if its CRC
 // matches and either it has the leader epoch that this replica has for its offset, which identifies the record (KIP-101), or
-// it comes from the leader against which this log has been checked for divergence. A gap in the offsets is attributed to
+// it comes from the leader against which this log has been checked for divergence. If that epoch is lost too, committed
+// records are accepted from the ISR. A gap in the offsets is attributed to
 // compaction only if the log is compacted, or if every replica, fenced or not, has responded without records there. The
 // collected records are then written with storage.Store.Repair.
 //

@@ -101,7 +101,7 @@ func (r *Repairer) advance(j *job, now time.Time) {
 		if len(ranges) > 0 && !j.failed {
 			r.raise(j, ranges, "; the broker is repairing them", "")
 		}
-		j.round = newRound(local{start: at.Start, end: at.End, compacted: l.Config().Compact, epochAt: l.EpochForOffset}, r.sources(j.p), ranges)
+		j.round = newRound(local{start: at.Start, end: at.End, committed: at.HighWatermark, compacted: l.Config().Compact, epochAt: l.EpochForOffset}, r.sources(j.p), ranges)
 	}
 	if from, offset, ok := j.round.next(); ok {
 		j.request = &Request{Broker: from.id, Fetch: fetchRequest(j.p, from, j.epoch, offset), job: j}
@@ -123,7 +123,7 @@ func (r *Repairer) sources(p *replica.Partition) (list []source) {
 			continue
 		}
 		b := brokers.Get(id)
-		s := source{id: id, fenced: b == nil || b.Fenced, trusted: id == st.Leader && p.Readable()}
+		s := source{id: id, fenced: b == nil || b.Fenced, trusted: id == st.Leader && p.Readable(), inSync: slices.Contains(st.ISR, id)}
 		if id == st.Leader {
 			list = slices.Insert(list, 0, s)
 		} else {

@@ -16,11 +16,13 @@ type source struct {
 	id      int32
 	fenced  bool // it is not expected to respond
 	trusted bool // it leads, and this replica's log is known to be a prefix of its log
+	inSync  bool // it is in the ISR
 }
 
 // local describes the log that a round repairs.
 type local struct {
 	start, end int64
+	committed  int64 // the high watermark
 	compacted  bool
 	epochAt    func(offset int64) (int32, bool)
 }
@@ -128,7 +130,7 @@ func (r *round) take(from source, s span, records []byte) (p storage.Patch, gapE
 		}
 		h := e.Header()
 		base, next := h.BaseOffset(), h.NextOffset()
-		if next <= base || next <= p.End || !from.trusted && !r.same(h) {
+		if next <= base || next <= p.End || !from.trusted && !r.same(from, h) {
 			break
 		}
 		if storage.IsFiller(h) { // the source has lost these records too
@@ -152,9 +154,13 @@ func (r *round) take(from source, s span, records []byte) (p storage.Patch, gapE
 	return p, 0
 }
 
-// same reports whether a batch of another replica is the one that this replica had at its offset.
-func (r *round) same(h record.Batch) bool {
-	epoch, _ := r.log.epochAt(max(h.BaseOffset(), r.log.start)) // the log may start inside the batch
+// same reports whether a batch of another replica is the one that this replica had at its offset. If this replica has lost
+// the leader epoch together with the records, it accepts committed records from the ISR.
+func (r *round) same(from source, h record.Batch) bool {
+	epoch, known := r.log.epochAt(max(h.BaseOffset(), r.log.start)) // the log may start inside the batch
+	if !known && from.inSync && h.NextOffset() <= r.log.committed {
+		return true
+	}
 	return h.BaseOffset() < r.log.end && (h.Magic() < 2 || epoch == h.PartitionLeaderEpoch())
 }
 

@@ -121,3 +121,18 @@ func TestThreeReplicasRepairEachOtherIfOneHasEachBatch(t *testing.T) {
 		require.Equal(t, "1111", got, logs)
 	}
 }
+
+func TestALogThatHasLostItsEpochsTakesOnlyCommittedRecordsOfTheISR(t *testing.T) {
+	log := local{end: 6, committed: 4, epochAt: func(int64) (int32, bool) { return -1, false }}
+	for inSync, want := range map[bool][]int64{true: {4}, false: nil} {
+		r := newRound(log, []source{{inSync: inSync}}, []storage.Range{{End: 6}})
+		for _, offset, ok := r.next(); ok; _, offset, ok = r.next() {
+			r.apply(fetch("111", offset))
+		}
+		var ends []int64
+		for _, p := range r.result() {
+			ends = append(ends, p.End)
+		}
+		require.Equal(t, want, ends)
+	}
+}
