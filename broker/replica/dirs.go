@@ -49,8 +49,8 @@ func (u *update) open(t *Topic, i int32, old *Partition) *Partition {
 		p := unavailablePartition(tp, t.ID, m.env, kerr.KafkaStorageError)
 		p.unreadable = plan.Reason == lifecycle.LogUnreadable || plan.Incomplete()
 		for _, l := range m.o.Store.LogsOf(tp) {
-			if l.Err() != nil && (l.TopicID() == t.ID || l.TopicID().IsZero()) {
-				p.unreadableEnd = max(p.unreadableEnd, l.HighWatermark(), l.RecoveryPoint())
+			if l.TopicID() == t.ID || l.TopicID().IsZero() {
+				p.unreadableEnd = max(p.unreadableEnd, l.HighWatermark(), l.RecoveryPoint(), l.LogEndOffset())
 			}
 		}
 		return p

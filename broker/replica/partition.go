@@ -64,7 +64,7 @@ type Partition struct {
 	compared atomic.Int32 // leader epoch in which a follower's log was last compared with its leader's, -1 = none
 
 	recovery      atomic.Pointer[recovery] // nil unless the replica is incomplete
-	unreadableEnd int64                    // offset that the unreadable log reached, according to the checkpoints
+	unreadableEnd int64                    // highest offset that any log of an unreadable replica is known to have reached
 	unreadable    bool                     // the replica is offline, and its records must be considered lost
 
 	suspended bool // its role change is postponed until its stalled disk responds; guarded by Manager.mu
