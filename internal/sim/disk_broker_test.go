@@ -40,6 +40,8 @@ type broker struct {
 	dropped []droppedWrite
 	downFor int // turns until the process is started
 
+	reliedOn bool // a fault was allowed because of its files while it was not active; it may have crashed before it synced them
+
 	// By partition, for the fault plan:
 	suspect   [maxPartitions]int  // life in which a small file was corrupted, until the replica is in sync in a later one; -1 after a reassignment has removed it
 	corrupted [maxPartitions]bool // a segment was corrupted at some time
@@ -391,7 +393,7 @@ func (b *broker) flush() {
 		d.Full() // notices that there is space again
 	}
 	if b.store.FlushDirty() == nil && len(b.dirs().Online) == len(b.store.Dirs()) {
-		b.fragile = [maxPartitions]bool{}
+		b.fragile, b.reliedOn = [maxPartitions]bool{}, false
 	}
 }
 

@@ -110,9 +110,9 @@ func (b *broker) crashSoon() bool {
 }
 
 // cutPower loses or tears what the stopped broker has not synced, unless that is the last copy of a record. With
-// flush.messages=1 it must never be.
+// flush.messages=1 it must never be, unless another fault has destroyed the synced copies.
 func (b *broker) cutPower() bool {
-	cached, safe := b.drives, b.syncs && b.x.mayLoseAll(nil, "")
+	cached, safe := b.drives, b.syncs && !b.reliedOn && b.x.mayLoseAll(nil, "")
 	b.drives = cached.copied(func(m *vfs.Mem) *vfs.Mem { return m.CrashClone(b.rng) })
 	if !safe && !b.x.mayLoseAll(nil, "") {
 		b.drives = cached

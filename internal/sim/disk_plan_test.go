@@ -145,7 +145,9 @@ func (x *disks) mayLose(i int32, victim *broker, below string) bool {
 			return false
 		}
 		return slices.ContainsFunc(b.replicaDirs(i), func(dir string) bool {
-			return (b != victim || !strings.HasPrefix(dir, below)) && b.complete(i, dir)
+			ok := (b != victim || !strings.HasPrefix(dir, below)) && b.complete(i, dir)
+			b.reliedOn = b.reliedOn || ok && victim != nil && b.replica(i) == nil
+			return ok
 		})
 	})
 }
