@@ -365,8 +365,9 @@ func missingSegments(files map[string]int64, m *manifest, logStart, start int64)
 
 // deletingFirstSegment reports whether retention was deleting the first segment when the broker stopped: a .log.deleted file
 // precedes all other segments. That explains why the remaining segments begin above logStart, since the checkpoint may not
-// have the new log start offset yet. Files left by a full truncation end at or below logStart and do not count.
-func (l *Log) deletingFirstSegment(files map[string]int64, logStart int64) bool {
+// have the new log start offset yet. Files left by a full truncation end at or below logStart and do not count. Neither do files
+// above an exact logStart, which a truncation has left: retention deletes the segment with that offset first.
+func (l *Log) deletingFirstSegment(files map[string]int64, logStart int64, exact bool) bool {
 	present, deleted := int64(none), int64(-1)
 	for name := range files {
 		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix || suffix == segment.IndexSuffix { // the index is deleted before the log file
@@ -374,7 +375,7 @@ func (l *Log) deletingFirstSegment(files map[string]int64, logStart int64) bool 
 		}
 	}
 	for name := range files {
-		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix+segment.DeletedSuffix && base < present {
+		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix+segment.DeletedSuffix && base < present && (base <= logStart || !exact) {
 			deleted = max(deleted, base)
 		}
 	}

@@ -57,7 +57,7 @@ func (l *Log) load(s loadState) error {
 		return err
 	}
 	l.dirExists = true
-	deleting := !s.clean && l.deletingFirstSegment(files, s.logStart)
+	deleting := !s.clean && l.deletingFirstSegment(files, s.logStart, s.knownStart)
 	if err := l.finishSwaps(files); err != nil {
 		return err
 	}

@@ -365,7 +365,7 @@ func (l *Log) rebuildEpochs(v *view) error {
 	l.Logger.Warn().Stringer("partition", l.tp).Msg("leader-epoch-checkpoint did not match the batches and was rebuilt")
 	l.changeFaults(func(f *faults) { f.epochs = false })
 	for i, seg := range v.segments {
-		if seg.EpochsConflict() || len(seg.Ranges()) > 0 {
+		if seg.EpochsRebuilt() {
 			if err := v.part(i).Inspect(nil); err != nil {
 				return err
 			}

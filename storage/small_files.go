@@ -33,7 +33,8 @@ type partitionMeta struct {
 const (
 	partitionLine = "\npartition: "
 
-	kafkaMetaSize = len("version: 0\ntopic_id: ") + 22
+	idSize        = 22
+	kafkaMetaSize = len("version: 0\ntopic_id: ") + idSize
 	metaSize      = kafkaMetaSize + len(partitionLine+"0123456789 crc32: 01234567")
 )
 
@@ -68,15 +69,29 @@ func parsePartitionMeta(name string, b []byte) (m partitionMeta, err error) {
 	return m, nil
 }
 
-// repairPartitionMeta recovers the content of a partition.metadata file b that has one flipped bit or a torn last line. ok is
-// false for other corruption.
+// repairPartitionMeta recovers the content of a partition.metadata file b that has one flipped bit, two wrong bytes outside
+// the topic id, or a torn last line. ok is false for other corruption.
 func repairPartitionMeta(b []byte, partition int32) (m partitionMeta, ok bool) {
 	if len(b) > kafkaMetaSize && len(b) < metaSize {
 		m, err := parsePartitionMeta("", b[:kafkaMetaSize])
 		m.partition = partition
 		return m, err == nil && bytes.HasPrefix(m.encode(), b)
 	}
-	for bit := 0; len(b) == metaSize && bit < 8*metaSize; bit++ {
+	if len(b) != metaSize {
+		return m, false
+	}
+	if id, err := protocol.ParseUUID(string(b[kafkaMetaSize-idSize : kafkaMetaSize])); err == nil {
+		m, wrong := partitionMeta{id, partition}, 0
+		for i, c := range m.encode() { // a wrong id would change most digits of the checksum
+			if c != b[i] {
+				wrong++
+			}
+		}
+		if wrong <= 2 {
+			return m, true
+		}
+	}
+	for bit := range 8 * metaSize {
 		repaired := bytes.Clone(b)
 		repaired[bit/8] ^= 1 << (bit % 8)
 		if m, err := parsePartitionMeta("", repaired); err == nil && bytes.Equal(repaired, m.encode()) {

@@ -135,3 +135,59 @@ func TestEpochsThatAKilledLeaderSavedAreDurableAfterTheNextFlush(t *testing.T) {
 		require.EqualValues(t, 3, epoch, seed)
 	}
 }
+
+func TestTwoWrongBytesOutsideTheTopicIDDoNotLoseIt(t *testing.T) {
+	want := partitionMeta{testTopicID, 3}
+	for first := range metaSize - 1 {
+		b := want.encode()
+		b[first] ^= 0x40
+		b[metaSize-1] ^= 0x40
+		got, ok := repairPartitionMeta(b, 3)
+		require.Equal(t, first < kafkaMetaSize-idSize || first >= kafkaMetaSize, ok, "%q", b)
+		require.True(t, !ok || got == want)
+	}
+}
+
+func TestTheLeftoversOfATruncationDoNotExplainAMissingFirstSegment(t *testing.T) {
+	disk := vfs.NewMem()
+	require.NoError(t, newTestStore(t, disk).open().store.Close())
+	l := newTestStore(t, disk).open().log()
+	mustAppend(t, l, batchOf(2, 1, 10))
+	mustAppend(t, l, batchOf(2, 1, 10))
+	require.NoError(t, l.Roll())
+	mustAppend(t, l, batchOf(2, 1, 10))
+	require.NoError(t, l.TruncateTo(2))
+	mustAppend(t, l, batchOf(3, 1, 10))
+	require.NoError(t, l.Roll())
+	mustAppend(t, l, batchOf(2, 1, 10))
+	disk = disk.Clone()
+	for _, suffix := range segment.Suffixes {
+		_ = disk.Remove("/data/t-0/" + segment.Name(0, suffix))
+	}
+	require.Zero(t, newTestStore(t, disk).open().log().LogStartOffset())
+}
+
+func TestAFlippedEpochIsNoticedAfterAnOlderCheckpointWasRebuilt(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, vfs.WriteFile(s.clean, "/data/t-0/"+epochCheckpointName, encodeEpochs(epochs{{0, 0}}), true))
+	s.flipInBatch(t, s.clean, 5, 15, 4)
+	b, l := s.open(t, s.clean)
+	scrub(b.store)
+	require.NoError(t, b.store.Settle(l))
+	require.Equal(t, []int64{s.batches[5].BaseOffset()}, offsetsOf(l.CorruptRanges()))
+	require.NoError(t, s.repair(b, l))
+}
+
+func TestRecoveryEndsIfABatchOfANewerFormatFollowsACorruptOne(t *testing.T) {
+	disk := vfs.NewMem()
+	l := newTestStore(t, disk).open().log()
+	size := int64(len(batchOf(2, 1, 10)))
+	for range 4 {
+		mustAppend(t, l, batchOf(2, 1, 10))
+	}
+	disk = disk.Clone()
+	flipBit(t, disk, filesWith(t, disk, ".log")[0], 30, 0)
+	flipBit(t, disk, filesWith(t, disk, ".log")[0], 3*size+16, 2)
+	l, _ = newTestStore(t, disk).open().store.Log(tp0)
+	require.True(t, segment.IsNewer(l.Err()), l.Err())
+}

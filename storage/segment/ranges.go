@@ -105,6 +105,19 @@ func (seg *Segment) EpochsConflict() bool {
 	return f != nil && f.oddEpochs
 }
 
+// EpochsRebuilt makes the next inspection trust the epoch cache again, and reports whether one is needed.
+func (seg *Segment) EpochsRebuilt() bool {
+	seg.inspecting.Lock()
+	defer seg.inspecting.Unlock()
+	if !seg.EpochsConflict() {
+		return len(seg.Ranges()) > 0
+	}
+	found := *seg.findings.Load()
+	found.oddEpochs = false
+	seg.findings.Store(&found)
+	return true
+}
+
 // NeedsRewrite reports whether the segment must be rewritten although all its records are intact: either the file has surplus
 // bytes, or its indexes may omit a range that an earlier inspection found corrupt and a later one did not.
 func (seg *Segment) NeedsRewrite() bool {

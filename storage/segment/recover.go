@@ -40,7 +40,8 @@ func (seg *Segment) Recover(point int64, lastEpoch *int32, skipped func(r Range,
 	}
 	seg.inspecting.Lock()
 	defer seg.inspecting.Unlock()
-	if failed := v.inspectLocked(below, v.active, nil); seg.findings.Load() != known {
+	// Compare the values: the attempt may have added ranges above the recovery point, which the inspection removes again.
+	if failed := v.inspectLocked(below, v.active, nil); seg.findings.Load() != known && !known.equal(seg.findings.Load()) {
 		err = retryError{err}
 	} else if _, disk := errors.AsType[*fs.PathError](failed); disk {
 		err = failed
