@@ -168,7 +168,13 @@ func (x *disks) othersHave(i int32, victim *broker, from, to int64) bool {
 	var files []segmentFile
 	for _, b := range x.trusted(i) {
 		if dirs := b.replicaDirs(i); b != victim && len(dirs) == 1 {
-			files = append(files, b.segments(i, dirs[0])...)
+			own := b.segments(i, dirs[0])
+			for j, f := range own {
+				if j > 0 && f.base != own[j-1].end && f.base > b.recoveryPoint(i, f.name) { // recovery ends the log at an unflushed gap
+					break
+				}
+				files = append(files, f)
+			}
 		}
 	}
 	for at := from; at < min(to, x.histories[i].end()); at++ {
