@@ -29,13 +29,14 @@ type faults struct {
 	stale    int64   // aborted transactions from this offset on may be wrong: their replay skipped or used corrupt batches
 	staleEnd int64   // end of that range; none if the producer state, and so everything later, may be wrong too
 	doubt    int64   // first offset of a transaction whose marker may be in a corrupt range
+	refilled bool    // a repair has brought records back since stale was set
 	epochs   bool    // the leader epoch cache contradicts the batches; not persisted
 }
 
 var noFaults = faults{stale: none, doubt: none}
 
 func (f *faults) equal(g *faults) bool {
-	return slices.Equal(f.segments, g.segments) && f.stale == g.stale && f.staleEnd == g.staleEnd && f.doubt == g.doubt && f.epochs == g.epochs
+	return slices.Equal(f.segments, g.segments) && f.stale == g.stale && f.staleEnd == g.staleEnd && f.doubt == g.doubt && f.refilled == g.refilled && f.epochs == g.epochs
 }
 
 func (f *faults) addStale(from, end int64) {
@@ -53,6 +54,9 @@ func (f *faults) encode() (b []byte) {
 	}
 	if f.stale != none {
 		b = fmt.Appendf(b, "stale %d\nstale-end %d\n", f.stale, f.staleEnd)
+	}
+	if f.refilled {
+		b = append(b, "refilled 1\n"...)
 	}
 	if f.doubt != none {
 		b = fmt.Appendf(b, "doubt %d\n", f.doubt)
@@ -76,6 +80,8 @@ func parseFaults(b []byte) faults {
 			f.stale, f.staleEnd = offset, none
 		case "stale-end":
 			f.staleEnd = offset
+		case "refilled":
+			f.refilled = true
 		case "doubt":
 			f.doubt = offset
 		}

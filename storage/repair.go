@@ -144,8 +144,8 @@ func (l *Log) rewrite(v *view, old segment.View, patches []Patch) (err error) {
 		}
 		err = l.replace(made, []*segment.Segment{old.Segment}, func() bool { return l.view.Load().cuts == v.cuts && l.Err() == nil })
 		if !errors.Is(err, cleaner.ErrAborted) {
-			if err == nil && len(given) == 1 && len(given[0].Batches) == 0 {
-				l.gaveUp(given[0])
+			if err == nil {
+				l.patched(given)
 			}
 			l.owner.corrupted()
 			return err // if the swap failed, the next startup undoes or completes it
@@ -158,11 +158,12 @@ func (l *Log) rewrite(v *view, old segment.View, patches []Patch) (err error) {
 	return err
 }
 
-// gaveUp cancels the rebuild of producer state and aborted transactions if the empty patch p replaced the last corrupt range:
-// a replay could only lose more of that state.
-func (l *Log) gaveUp(p Patch) {
+// patched cancels the rebuild of producer state and aborted transactions if an empty patch has replaced the last corrupt range, and no
+// repair has brought records back: a replay could only lose more of that state.
+func (l *Log) patched(patches []Patch) {
 	l.changeFaults(func(f *faults) {
-		if f.stale == p.First && len(l.CorruptRanges()) == 0 {
+		f.refilled = f.stale != none && (f.refilled || slices.ContainsFunc(patches, func(p Patch) bool { return len(p.Batches) > 0 }))
+		if !f.refilled && len(patches) == 1 && f.stale == patches[0].First && len(l.CorruptRanges()) == 0 {
 			f.stale = none
 		}
 	})
@@ -327,7 +328,7 @@ func (s *Store) Settle(l *Log) error {
 			return i < 0 || v.segments[i].Base() != base || !slices.ContainsFunc(v.segments[i].Ranges(), func(r Range) bool { return r.End > v.start })
 		})
 		if len(f.segments) == 0 && f.stale == was.stale && f.staleEnd == was.staleEnd {
-			f.stale, f.staleEnd, f.doubt = none, 0, none
+			f.stale, f.staleEnd, f.doubt, f.refilled = none, 0, none, false
 		}
 	})
 	l.removeAcceptedLosses()

@@ -137,13 +137,14 @@ func (l *Log) digest() uint32 {
 }
 
 // lostItsTopicID reports whether a power failure before the first flush left the log with records but a torn
-// partition.metadata. These records were never durable, and they may belong to a deleted topic with the same name.
+// partition.metadata. These records were never durable, and they may belong to a deleted topic with the same name. So may
+// the start offset of a log that has lost both that file and its records.
 func (l *Log) lostItsTopicID() bool {
 	if l.Err() != nil || !l.TopicID().IsZero() || l.RecoveryPoint() > 0 || l.LogEndOffset() == 0 {
 		return false
 	}
 	b, err := vfs.ReadFile(l.fs(), l.file(partitionMetaName), maxMetaFile)
-	return err == nil && len(bytes.TrimRight(b, "\x00")) < metaSize
+	return err == nil && len(bytes.TrimRight(b, "\x00")) < metaSize || l.LogStartOffset() == l.LogEndOffset()
 }
 
 // loadOrFail loads one of the store's logs. If that fails, the log rejects every call, and its files and checkpointed offsets

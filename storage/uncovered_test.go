@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -190,4 +191,31 @@ func TestRecoveryEndsIfABatchOfANewerFormatFollowsACorruptOne(t *testing.T) {
 	flipBit(t, disk, filesWith(t, disk, ".log")[0], 3*size+16, 2)
 	l, _ = newTestStore(t, disk).open().store.Log(tp0)
 	require.True(t, segment.IsNewer(l.Err()), l.Err())
+}
+
+func TestMarkersThatARepairBringsBackCountEvenIfTheRestIsGivenUp(t *testing.T) {
+	s := newSample(t)
+	name := strings.TrimSuffix(filesWith(t, s.clean, ".log")[1], ".log")
+	for _, suffix := range segment.Suffixes {
+		_ = s.clean.Remove(name + suffix)
+	}
+	b, l := s.open(t, s.clean)
+	first, marker, end := s.batches[4].BaseOffset(), s.batches[5].BaseOffset(), s.batches[8].BaseOffset()
+	require.NoError(t, b.store.Repair(l, []Patch{{First: marker, End: end, Batches: s.bytes(marker, end)}}))
+	require.NoError(t, b.store.Repair(l, []Patch{{First: first, End: marker}}))
+	require.NoError(t, b.store.Settle(l))
+	aborted, err := l.AbortedTransactions(0, s.end)
+	require.NoError(t, err)
+	require.Equal(t, s.aborted, aborted)
+}
+
+func TestAnEmptyLogThatHasLostItsTopicIDDoesNotPassOnItsStartOffset(t *testing.T) {
+	disk := vfs.NewMem()
+	l := newTestStore(t, disk).open().log()
+	mustAppend(t, l, batchOf(2, 1, 10))
+	l.UpdateHighWatermark(2)
+	require.NoError(t, l.IncrementLogStartOffset(2))
+	disk = disk.Clone()
+	require.NoError(t, errors.Join(disk.Remove(l.file(partitionMetaName)), disk.Remove(filesWith(t, disk, ".log")[0])))
+	require.Zero(t, newTestStore(t, disk).open().log().LogStartOffset())
 }
