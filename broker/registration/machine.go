@@ -158,13 +158,14 @@ func (m *Machine) Next(now time.Time, img *metadata.Image) (req kmsg.Request, wa
 		due = due.Add(m.o.IdleInterval - m.o.Interval)
 	}
 	assigning := caughtUp && m.local.assignments != nil
+	_, afterHeartbeat := m.sent.(*kmsg.BrokerHeartbeatRequest)
 	switch {
 	case !now.Before(due) && (m.state == Starting || m.local.outdated):
 		m.sent = m.registration()
+	case assigning && !now.Before(m.assignAt) && (now.Before(due) || afterHeartbeat): // if both are due, they take turns
+		m.sent = m.local.assignments
 	case !now.Before(due):
 		m.sent, m.heartbeatOf = m.heartbeat(img), img
-	case assigning && !now.Before(m.assignAt):
-		m.sent = m.local.assignments
 	case assigning && m.assignAt.Before(due):
 		return nil, m.assignAt.Sub(now)
 	default:
