@@ -112,21 +112,39 @@ func (l *Log) changeFaults(edit func(f *faults)) {
 	} else {
 		l.faults.Store(&f)
 	}
-	var err error
-	switch b := f.encode(); {
-	case bytes.Equal(b, old.encode()):
-	case len(b) == 0:
-		err = l.fs().Remove(l.file(faultsName))
-	default:
-		if err = vfs.WriteFileAtomic(l.fs(), l.file(faultsName), b, true); err == nil {
-			err = l.fs().SyncDir(l.Path())
-		}
+	if !bytes.Equal(f.encode(), old.encode()) {
+		l.faultsUnsaved.Store(true)
 	}
-	if err != nil && !isNotExist(err) {
-		l.Logger.Warn().Err(err).Stringer("partition", l.tp).Msg("failed to persist the list of corrupt segments; they must be " +
-			"detected again after a restart")
+	if err := l.saveFaultsLocked(); err != nil {
+		l.Logger.Warn().Err(err).Stringer("partition", l.tp).Msg("failed to persist the list of corrupt segments; the next flush tries again")
 	}
 	l.owner.corrupted()
+}
+
+// saveFaults writes the faults if that has failed before. A flush calls it, because the snapshots that it writes may be stale.
+func (l *Log) saveFaults() error {
+	if !l.faultsUnsaved.Load() {
+		return nil
+	}
+	l.faultsMu.Lock()
+	defer l.faultsMu.Unlock()
+	return l.saveFaultsLocked()
+}
+
+func (l *Log) saveFaultsLocked() (err error) {
+	if !l.faultsUnsaved.Load() {
+		return nil
+	}
+	if b := l.knownFaults().encode(); len(b) == 0 {
+		err = l.fs().Remove(l.file(faultsName))
+	} else if err = vfs.WriteFileAtomic(l.fs(), l.file(faultsName), b, true); err == nil {
+		err = l.fs().SyncDir(l.Path())
+	}
+	if err != nil && !isNotExist(err) {
+		return err
+	}
+	l.faultsUnsaved.Store(false)
+	return nil
 }
 
 // CorruptRanges returns the known corrupt ranges at or above the log start, in order. They are found by reads and by the scrubber.
@@ -374,19 +392,19 @@ func missingSegments(files map[string]int64, m *manifest, logStart, start int64)
 // have the new log start offset yet. Files left by a full truncation end at or below logStart and do not count. Neither do files
 // above an exact logStart, which a truncation has left: retention deletes the segment with that offset first.
 func (l *Log) deletingFirstSegment(files map[string]int64, logStart int64, exact bool) bool {
-	present, deleted := int64(none), int64(-1)
+	present, deleted, reached := int64(none), int64(-1), !exact
 	for name := range files {
 		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix || suffix == segment.IndexSuffix { // the index is deleted before the log file
 			present = min(present, base)
 		}
 	}
 	for name := range files {
-		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix+segment.DeletedSuffix && base < present && (base <= logStart || !exact) {
-			deleted = max(deleted, base)
+		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix+segment.DeletedSuffix && base < present {
+			deleted, reached = max(deleted, base), reached || base <= logStart
 		}
 	}
-	if deleted < 0 || deleted >= logStart || present <= logStart {
-		return deleted >= 0
+	if deleted < 0 || !reached || deleted > logStart || present <= logStart {
+		return deleted >= 0 && reached
 	}
 	name := segment.Name(deleted, segment.LogSuffix+segment.DeletedSuffix)
 	end, err := l.endOfFile(name, files[name], deleted)

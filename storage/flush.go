@@ -194,6 +194,9 @@ func (l *Log) write(w *flushWork, sync bool) (rejection error) {
 			return err
 		}
 	}
+	if err := l.saveFaults(); failed(err) {
+		return err
+	}
 	for _, s := range w.snapshots {
 		w.names = max(w.names, entriesChanged)
 		if err := vfs.WriteFile(l.fs(), l.file(segment.Name(s.offset, snapshotSuffix)), s.bytes, sync); failed(err) {

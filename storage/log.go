@@ -60,7 +60,8 @@ type Log struct {
 
 	view atomic.Pointer[view]
 
-	faults                   atomic.Pointer[faults] // nil if there are none; this and the next two fields change under faultsMu
+	faults                   atomic.Pointer[faults] // nil if there are none; this and the next three fields change under faultsMu
+	faultsUnsaved            atomic.Bool            // their file is not current
 	replayedFrom, replayedTo atomic.Int64           // see replaying
 	quarantined              atomic.Bool            // the directory may have quarantined files
 

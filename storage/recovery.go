@@ -107,6 +107,10 @@ func (l *Log) load(s loadState) error {
 		l.startEmpty(0)
 		return nil
 	}
+	if len(d.segments) > 1 && slices.Contains(l.knownFaults().segments, d.segments[0].Base()) && d.segments[0].Tail().Size == record.HeaderSize {
+		// A power failure cannot take the first file and leave later ones, so its placeholder is no torn write.
+		s.recoveryPoint = max(s.recoveryPoint, d.segments[1].Base())
+	}
 	m.expect(d.segments)
 	d.start = max(s.logStart, d.segments[0].Base())
 	if s.clean {

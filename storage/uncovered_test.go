@@ -165,7 +165,23 @@ func TestTheLeftoversOfATruncationDoNotExplainAMissingFirstSegment(t *testing.T)
 	for _, suffix := range segment.Suffixes {
 		_ = disk.Remove("/data/t-0/" + segment.Name(0, suffix))
 	}
-	require.Zero(t, newTestStore(t, disk).open().log().LogStartOffset())
+	l = newTestStore(t, disk).open().log()
+	require.Equal(t, []int64{0, 1, 2, 3, 4}, offsetsOf(l.CorruptRanges()))
+	require.EqualValues(t, 7, l.LogEndOffset(), "the unflushed records after it stay")
+}
+
+func TestTheListOfCorruptSegmentsIsWrittenWhenThereIsSpaceAgain(t *testing.T) {
+	s := newSample(t)
+	s.flipInBatch(t, s.clean, 1, 70, 0)
+	disk := vfs.NewFault(s.clean)
+	b, l := s.open(t, disk)
+	fillUp(disk, 1, -1)
+	scrub(b.store)
+	disk.Heal()
+	_, err := l.AppendAsLeader(batchOf(1, 1, 200), 4, AppendOptions{})
+	require.NoError(t, errors.Join(err, b.store.Close()))
+	_, l = s.open(t, s.clean)
+	require.NotEmpty(t, l.CorruptRanges())
 }
 
 func TestAFlippedEpochIsNoticedAfterAnOlderCheckpointWasRebuilt(t *testing.T) {
