@@ -499,6 +499,46 @@ func TestTheTargetOfAMoveRepairsItsSourceUnlessItHasDiverged(t *testing.T) {
 	require.False(t, ok)
 }
 
+func TestAQuarantinedLogRepairsTheReplicaUnlessItHasDiverged(t *testing.T) {
+	s := newSample(t)
+	b, l := s.open(t, s.clean)
+	stray := l.Path() + ".0-stray"
+	require.NoError(t, s.clean.MkdirAll(stray))
+	for _, name := range append(filesWith(t, s.clean, ".log"), l.file(partitionMetaName)) {
+		content, err := vfs.ReadFile(s.clean, name, 1<<20)
+		require.NoError(t, errors.Join(err, vfs.WriteFile(s.clean, path.Join(stray, path.Base(name)), content, true)))
+	}
+	s.flipInBatch(t, s.clean, 5, 70, 0)
+	scrub(b.store)
+	p, ok := b.store.FromStray(l, l.CorruptRanges()[0])
+	require.True(t, ok)
+	require.NoError(t, errors.Join(b.store.Repair(l, []Patch{p}), b.store.Settle(l), s.complete(b, l)))
+
+	last := s.batches[len(s.batches)-1].BaseOffset()
+	require.NoError(t, l.TruncateTo(last))
+	_, err := l.AppendAsLeader(batchOf(2, 1, 130), 9, AppendOptions{})
+	require.NoError(t, err)
+	_, ok = b.store.FromStray(l, Range{First: last, End: s.end})
+	require.False(t, ok, "another leader epoch")
+
+	require.NoError(t, vfs.WriteFile(s.clean, path.Join(stray, partitionMetaName), partitionMeta{topicID: [16]byte{9}}.encode(), true))
+	_, ok = b.store.FromStray(l, Range{First: p.First, End: p.End})
+	require.False(t, ok, "another topic")
+}
+
+func TestRecordsThatAreBackWithoutALogStartHaveTheirLeaderEpochs(t *testing.T) {
+	s := newSample(t)
+	b, l := s.open(t, s.clean)
+	l.UpdateHighWatermark(s.end)
+	require.NoError(t, errors.Join(l.IncrementLogStartOffset(s.batches[9].BaseOffset()), b.store.Close()))
+	require.NoError(t, s.clean.Remove(path.Join(l.Dir().Path(), logdir.LogStarts.Name())))
+	_, l = s.open(t, s.clean)
+	for _, batch := range s.batches {
+		epoch, _ := l.EpochForOffset(batch.BaseOffset())
+		require.Equal(t, batch.PartitionLeaderEpoch(), epoch)
+	}
+}
+
 func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 	s := newSample(t)
 	flipBit(t, s.clean, filesWith(t, s.clean, ".log")[0], int64(len(s.batches[0]))+6, 0)

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/dohle-io/dohle/internal/alert"
 	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage/logdir"
 	"github.com/dohle-io/dohle/storage/segment"
 )
@@ -115,6 +117,71 @@ func (l *Log) removeToQuarantine(gone []*segment.Segment) error {
 		}
 	}
 	return nil
+}
+
+// FromStray returns the records at the beginning of a corrupt range of l that a quarantined log of the partition has. ok is false if there
+// are none. A compacted log takes nothing from there: the tombstones for such old records may have been removed since.
+func (s *Store) FromStray(l *Log, r Range) (p Patch, ok bool) {
+	p = Patch{First: r.First, End: r.First}
+	if l.Config().Compact {
+		return p, false
+	}
+	for _, d := range s.dirs {
+		if !d.Online() {
+			continue
+		}
+		entries, _ := s.o.FS.ReadDir(d.Path()) // after an error here or below, the caller retries later
+		for _, e := range entries {
+			if tp, kind, _ := logdir.ParseName(e.Name()); tp == l.tp && kind == logdir.Stray {
+				l.extendFrom(path.Join(d.Path(), e.Name()), &p, r.End)
+			}
+		}
+	}
+	return p, len(p.Batches) > 0
+}
+
+// extendFrom adds to p the batches below end that continue it in one segment of dir, a partition directory that is not loaded. A batch
+// is the log's own if topic id, offset and leader epoch match. Its offset is certain because no gap precedes it.
+func (l *Log) extendFrom(dir string, p *Patch, end int64) {
+	b, _ := vfs.ReadFile(l.fs(), path.Join(dir, partitionMetaName), maxMetaFile)
+	if m, err := parsePartitionMeta(dir, b); err != nil || m.topicID != l.TopicID() || m.partition >= 0 && m.partition != l.tp.Partition {
+		return
+	}
+	files, _ := fileSizes(l.fs(), dir)
+	next := int64(-1)
+	for name := range files {
+		if base, suffix, _ := segment.ParseName(name); suffix == segment.LogSuffix && base <= p.End {
+			next = max(next, base)
+		}
+	}
+	if next < 0 {
+		return
+	}
+	name := segment.Name(next, segment.LogSuffix)
+	f, err := l.fs().OpenFile(path.Join(dir, name), os.O_RDONLY, 0)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	v := l.view.Load()
+	_, _ = segment.Headers(name, f, 0, files[name], func(h record.Batch, pos int64) bool {
+		if h.BaseOffset() != next || h.NextOffset() > end {
+			return false
+		}
+		if next = h.NextOffset(); next <= p.End {
+			return true
+		}
+		epoch, _ := v.epochs.at(next - 1)
+		if h.Magic() != 2 || h.PartitionLeaderEpoch() != epoch || IsFiller(h) || h.BaseOffset() < p.End && p.End > v.start {
+			return false
+		}
+		batch := make(record.Batch, h.Size())
+		if segment.ReadFull(f, batch, pos) != nil || !batch.VerifyCRC() {
+			return false
+		}
+		p.Batches, p.End = append(p.Batches, batch...), next
+		return len(p.Batches) < maxSalvageBytes
+	})
 }
 
 // cancelledLog is the directory of a log that Store.QuarantineCancelled has renamed.

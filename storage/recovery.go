@@ -149,6 +149,9 @@ func (l *Log) load(s loadState) error {
 	if l.repairable() && !l.manifest.exists && len(d.segments) > 1 {
 		l.queueLocked(0)
 	}
+	if err := segment.Retry(l.prependEpochs); err != nil {
+		return err
+	}
 	if from := l.unsureFrom(d, s, files); from != none {
 		if err := segment.Retry(func() error { return l.extendEpochs(files) }); err != nil {
 			return err
@@ -156,6 +159,43 @@ func (l *Log) load(s loadState) error {
 		return segment.Retry(func() error { return l.rederiveLocked(from) })
 	}
 	return nil
+}
+
+// prependEpochs adds the leader epochs of the records before the first epoch of the checkpoint. DeleteRecords has removed these epochs,
+// but the records are back if the log start offset is lost.
+func (l *Log) prependEpochs() error {
+	v := l.view.Load()
+	if !l.repairable() || len(v.epochs) == 0 || v.epochs[0].start <= v.start {
+		return nil
+	}
+	var builder epochBuilder
+	known, legacy := v.epochs[0], false
+	for i := 0; i < len(v.segments) && v.segments[i].Base() < known.start && !legacy; i++ {
+		if err := v.part(i).Epochs(func(epoch int32, offset int64) {
+			legacy = legacy || epoch == -1
+			if offset < known.start && epoch <= known.epoch {
+				builder.add(epoch, offset)
+			}
+		}); err != nil {
+			return err
+		}
+	}
+	found := builder.result()
+	for _, e := range v.epochs {
+		found = found.assign(e.epoch, e.start)
+	}
+	l.replaceEpochs(found)
+	return nil
+}
+
+// replaceEpochs gives a log that is being loaded the epochs that were found in its batches.
+func (l *Log) replaceEpochs(found epochs) {
+	v := l.view.Load()
+	if found = found.from(v.start); !slices.Equal(found, v.epochs) {
+		l.change(func(v *view) { v.epochs = found })
+		l.queueLocked(0)
+		l.inspectKnown()
+	}
 }
 
 // extendEpochs adds the leader epochs that begin after those of the checkpoint, in segments without index files. In a copy of a running
@@ -175,11 +215,7 @@ func (l *Log) extendEpochs(files map[string]int64) error {
 			return err
 		}
 	}
-	if found := builder.result().from(v.start); !slices.Equal(found, v.epochs) {
-		l.change(func(v *view) { v.epochs = found })
-		l.queueLocked(0)
-		l.inspectKnown()
-	}
+	l.replaceEpochs(builder.result())
 	return nil
 }
 

@@ -229,6 +229,8 @@ func (r *Repairer) lastResort(l *storage.Log) (patches []storage.Patch) {
 	for _, c := range l.CorruptRanges() {
 		if p, ok := r.o.Store.FromFuture(l, c); ok {
 			patches = append(patches, p)
+		} else if p, ok := r.o.Store.FromStray(l, c); ok {
+			patches = append(patches, p)
 		} else if p, ok := l.Salvage(c); ok {
 			patches = append(patches, p)
 		} else if l.LossAccepted(c) {
