@@ -77,7 +77,7 @@ func (b *broker) replicaDirs(i int32) (dirs []string) {
 func (b *broker) complete(i int32, dir string) bool {
 	h := b.x.histories[i]
 	files := b.segments(i, dir)
-	if len(files) == 0 || files[0].base > h.deleted || b.lacksSegment(dir) || b.lostItsEpoch(i, dir) {
+	if len(files) == 0 || files[0].base > h.deleted || b.lacksSegment(dir) || b.lostItsEpoch(i, dir) || b.epochLooksFlipped(i, dir, files) {
 		return false
 	}
 	for j, f := range files {
@@ -106,14 +106,45 @@ func (b *broker) lostItsEpoch(i int32, dir string) bool {
 	if h.end() == 0 || h.committed[h.end()-1].epoch >= h.epoch {
 		return false
 	}
-	latest := h.committed[h.end()-1].epoch
-	if fields := strings.Fields(string(b.drives.read(dir + "/leader-epoch-checkpoint"))); len(fields) >= 4 {
-		saved, _ := strconv.ParseInt(fields[len(fields)-2], 10, 32)
-		latest = max(latest, int32(saved))
-	}
+	latest := max(h.committed[h.end()-1].epoch, b.savedEpoch(dir))
 	for at := range h.written {
 		if at.epoch > latest && at.epoch < h.epoch && at.offset < h.end() {
 			return true
+		}
+	}
+	return false
+}
+
+// savedEpoch returns the latest leader epoch in the checkpoint of a partition directory; -1 if there is none.
+func (b *broker) savedEpoch(dir string) int32 {
+	fields := strings.Fields(string(b.drives.read(dir + "/leader-epoch-checkpoint")))
+	if len(fields) < 4 {
+		return -1
+	}
+	saved, _ := strconv.ParseInt(fields[len(fields)-2], 10, 32)
+	return int32(saved)
+}
+
+// epochLooksFlipped reports whether a committed batch counts as flushed, but is the only one of a leader epoch that the directory's
+// checkpoint lacks. That happens if the directory is restored from a copy of a running broker. A segment without an index is
+// recognized as unflushed.
+func (b *broker) epochLooksFlipped(i int32, dir string, files []segmentFile) bool {
+	h, saved := b.x.histories[i], b.savedEpoch(dir)
+	if saved < 0 || h.end() == 0 || h.committed[h.end()-1].epoch <= saved {
+		return false
+	}
+	for _, f := range files {
+		if _, err := b.drives.Stat(strings.TrimSuffix(f.name, "log") + "index"); err != nil {
+			continue
+		}
+		byEpoch := map[int32][]record.Batch{}
+		for batch, rest, err := record.Next(b.drives.read(f.name)); err == nil; batch, rest, err = record.Next(rest) {
+			byEpoch[batch.PartitionLeaderEpoch()] = append(byEpoch[batch.PartitionLeaderEpoch()], batch)
+		}
+		for epoch, list := range byEpoch {
+			if epoch > saved && len(list) == 1 && list[0].NextOffset() <= min(h.end(), b.recoveryPoint(i, f.name)) {
+				return true
+			}
 		}
 	}
 	return false
