@@ -84,6 +84,9 @@ func (l *loop) logElections(before *State, records []metadata.Record) {
 		if p == nil || slices.Contains(p.ISR, r.Leader) || slices.Contains(p.ELR, r.Leader) {
 			continue
 		}
+		if p.Leader != noLeader && max(p.LeaderRecoveryState, r.LeaderRecoveryState) != metadata.LeaderRecovering {
+			continue // a clean election: it joins the ISR and completes a reassignment
+		}
 		c := before.newChange(t, r.PartitionId, nil)
 		all, own := c.compareLogs(p.Replicas), c.compareLogs([]int32{r.Leader})
 		if len(all.incomplete) == 0 && len(p.Replicas) == 1 {
