@@ -116,3 +116,20 @@ func TestAFlushOnAFullDiskKeepsTheManifest(t *testing.T) {
 	_, l = s.open(t, killed)
 	require.Equal(t, offsetsOf([]Range{{First: 8, End: 15}}), offsetsOf(l.CorruptRanges()))
 }
+
+func TestAVerificationNoticesARemovedFileThatIsStillOpen(t *testing.T) {
+	s := newSample(t)
+	for i := range 3 {
+		disk := s.clean.Clone()
+		_, l := s.open(t, disk)
+		failed, err := s.check(l, 0, 1000)
+		require.NoError(t, err)
+		require.Empty(t, failed)
+		require.NoError(t, disk.Remove(filesWith(t, disk, ".log")[i]))
+		pass := l.NewVerification()
+		for n := 0; n < 10 && !pass.Done(); n++ {
+			_ = pass.Step()
+		}
+		require.True(t, l.Err() != nil || len(l.CorruptRanges()) > 0, "segment %d", i)
+	}
+}

@@ -47,6 +47,7 @@ func (c *Verification) Done() bool { return c.done }
 // Step verifies the next records. After an error it may be called again.
 func (c *Verification) Step() (err error) {
 	if c.end == 0 {
+		c.log.checkPresent()
 		end := c.log.LogEndOffset()
 		if err := c.log.Flush(end); err != nil {
 			return err
@@ -59,8 +60,27 @@ func (c *Verification) Step() (err error) {
 	}
 	if c.done {
 		c.enter(nil)
+		if err = c.log.checkNames(); err != nil {
+			*c = *c.log.NewVerification()
+		}
 	}
 	return err
+}
+
+// checkNames returns an error if the file of a segment is missing and that is not a corrupt range yet. A descriptor that is in use
+// still reads a removed file.
+func (l *Log) checkNames() error {
+	l.files.Lock() // prevents renames
+	defer l.files.Unlock()
+	v := l.view.Load()
+	for i, seg := range v.segments {
+		if v.part(i).Size > 0 && len(seg.Ranges()) == 0 {
+			if _, err := l.fs().Stat(l.file(segment.Name(seg.Base(), segment.LogSuffix))); err != nil {
+				return storageErr(err)
+			}
+		}
+	}
+	return nil
 }
 
 // NewScrubber begins a pass. The first log is chosen by the current time, so that a broker that restarts often does not
@@ -110,6 +130,9 @@ func (c *cursor) read(l *Log, v *view) (int, error) {
 	i := max(segment.Floor(v.segments, c.offset), 0)
 	seg := v.part(i)
 	if c.enter(seg.Segment) {
+		if i < len(v.segments)-1 { // open the file by name: it may have been removed or replaced
+			seg.Close()
+		}
 		if n, err := checkSegment(seg); n > 0 || err != nil {
 			c.offset = seg.End
 			return n, err
