@@ -45,6 +45,7 @@ type broker struct {
 	// By partition, for the fault plan:
 	suspect   [maxPartitions]int  // life in which a small file was corrupted, until the replica is in sync in a later one; -1 after a reassignment has removed it
 	corrupted [maxPartitions]bool // a segment was corrupted at some time
+	late      [maxPartitions]bool // that was during a reassignment, perhaps after the verification
 }
 
 // process is the state that ends with a broker's process.

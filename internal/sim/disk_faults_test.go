@@ -285,9 +285,14 @@ func (b *broker) corrupt(i int32, name string, at int, change func(rest []byte) 
 	}
 	b.logf("broker %d: %s is corrupted at byte %d", b.id, name, at)
 	b.drives.overwrite(name, change(b.drives.read(name)[at:files[j].bytes]), at)
-	b.corrupted[i] = true
+	b.noteCorruption(i)
 	b.fragile[i] = b.fragile[i] || b.up && files[j].end > b.recoveryPoint(i, name)
 	return true
+}
+
+func (b *broker) noteCorruption(i int32) {
+	b.corrupted[i] = true
+	b.late[i] = b.late[i] || b.x.registration(b.meta.state.Image, i).Reassigning() || b.x.registration(b.x.image(), i).Reassigning()
 }
 
 // affected returns the path below which a broker's replicas stop counting when segments in dir are corrupted. The target
@@ -336,7 +341,7 @@ func (b *broker) removeSegment(i int32) bool {
 	if j := slices.IndexFunc(files, func(f segmentFile) bool { return f.name == name }); j+1 < len(files) && files[j+1].base > b.x.histories[i].end() {
 		return false
 	}
-	b.corrupted[i] = true
+	b.noteCorruption(i)
 	if b.rng.IntN(2) == 0 {
 		for _, other := range b.drives.names(path.Dir(name), strings.TrimSuffix(path.Base(name), "log"), "") {
 			b.remove(i, other)
@@ -440,7 +445,7 @@ func (b *broker) restorePartition(i int32) bool {
 	}
 	image, slot := oneOf(b.rng, b.backups...), b.anySlot()
 	dir := mountPoints[slot] + "/" + b.parts[i].String()
-	if image[slot] == nil || len(image.names(dir, "", "")) == 0 || !b.x.mayLose(i, b, dir) {
+	if image[slot] == nil || len(image.names(dir, "", "")) == 0 || !b.x.mayLose(i, b, dir) || b.hidesGap(i, image, dir) {
 		return false
 	}
 	b.remove(i, dir)

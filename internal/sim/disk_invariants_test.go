@@ -162,7 +162,7 @@ func (x *disks) sawChange(i int32, old, now *metadata.Partition) {
 	}
 	if len(now.Replicas) < len(old.Replicas) {
 		x.count("reassignments completed")
-		if slices.ContainsFunc(now.Replicas, func(id int32) bool { return x.brokers[id-1].corrupted[i] }) && !x.mayLose(i, nil, "") {
+		if slices.ContainsFunc(now.Replicas, func(id int32) bool { return x.brokers[id-1].late[i] }) && !x.mayLose(i, nil, "") {
 			x.leaveFaultModel("a reassignment removed the only intact replica before the corruption of the others was found")
 		}
 	}

@@ -99,6 +99,22 @@ func (b *broker) lacksSegment(dir string) bool {
 	})
 }
 
+// hidesGap reports whether a directory of an image has lost the end of an unflushed segment of a compacted topic. Without its recovery
+// point and a manifest, nothing distinguishes that from compaction.
+func (b *broker) hidesGap(i int32, image drives, dir string) bool {
+	h := b.x.histories[i]
+	if !h.compacted || len(image.names(dir, "dohle-manifest", "")) > 0 {
+		return false
+	}
+	files := (&broker{node: b.node, x: b.x, drives: image}).segments(i, dir)
+	for j := 1; j < len(files); j++ {
+		if before := files[j-1]; before.intact && before.end < min(files[j].base, h.end()) {
+			return true
+		}
+	}
+	return false
+}
+
 // lostItsEpoch reports whether a diverging log could win an election against the one in dir: the committed records were inherited by
 // a leader whose epoch the directory does not have, and a leader in between has written others.
 func (b *broker) lostItsEpoch(i int32, dir string) bool {
