@@ -95,6 +95,7 @@ func (l *Log) load(s loadState) error {
 		return err
 	}
 	if len(d.segments) == 0 {
+		l.syncAgain(0)
 		if s.recoveryPoint > max(s.logStart, 0) {
 			return l.short(max(s.logStart, 0), s.recoveryPoint)
 		}
@@ -378,15 +379,20 @@ func (l *Log) recoverOnce(d *loaded, s loadState) error {
 		}
 		break
 	}
-	// It is not known which directory entries the previous process made durable: the next flush syncs them all.
+	l.syncAgain(point)
+	d.cuts = 1
+	l.queueLocked(0)
+	return nil
+}
+
+// syncAgain makes the next flush sync the directory entries and small files that the previous process may have left in the page cache.
+// point is the recovery point.
+func (l *Log) syncAgain(point int64) {
 	l.unsynced = dirCreated
 	l.metaUnsynced = l.metaUnsynced || point == 0 && !l.TopicID().IsZero()
 	if n := len(l.writtenEpochs); n > 0 && l.writtenEpochs[n-1].start >= point { // SaveEpochs may have written the file without an fsync
 		l.epochsAhead.Store(true)
 	}
-	d.cuts = 1
-	l.queueLocked(0)
-	return nil
 }
 
 // replayBatch updates epochs, producers and aborted transactions with a batch of seg.

@@ -235,3 +235,15 @@ func TestAnEmptyLogThatHasLostItsTopicIDDoesNotPassOnItsStartOffset(t *testing.T
 	require.NoError(t, errors.Join(disk.Remove(l.file(partitionMetaName)), disk.Remove(filesWith(t, disk, ".log")[0])))
 	require.Zero(t, newTestStore(t, disk).open().log().LogStartOffset())
 }
+
+func TestAFlushSyncsTheDirectoryThatAKilledProcessLeftWithoutSegments(t *testing.T) {
+	disk := vfs.NewMem()
+	require.NoError(t, newTestStore(t, disk).open().log().createDir())
+	disk = disk.Clone()
+	l := newTestStore(t, disk).open().log()
+	mustAppend(t, l, batchOf(2, 1, 10))
+	require.NoError(t, l.Flush(2))
+	for seed := range uint64(20) {
+		require.EqualValues(t, 2, newTestStore(t, disk.CrashClone(rand.New(rand.NewPCG(seed, 0)))).open().log().LogEndOffset(), seed)
+	}
+}
