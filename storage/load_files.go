@@ -168,17 +168,15 @@ func (l *Log) loadSmallFiles(files map[string]int64) (epochs, error) {
 func (l *Log) epochsFromBatches(files map[string]int64) (epochs, error) {
 	var builder epochBuilder
 	for _, name := range sortedNames(files) {
-		if _, suffix, ok := segment.ParseName(name); !ok || suffix != segment.LogSuffix {
+		base, suffix, ok := segment.ParseName(name)
+		if !ok || suffix != segment.LogSuffix {
 			continue
 		}
 		f, err := l.fs().OpenFile(l.file(name), os.O_RDONLY, 0)
 		if err != nil {
 			return nil, err
 		}
-		_, _ = segment.Headers(name, f, 0, files[name], func(h record.Batch, _ int64) bool { // load reports corruption
-			builder.add(h.PartitionLeaderEpoch(), h.BaseOffset())
-			return true
-		})
+		segment.ReadableHeaders(l.home(), base, f, files[name], func(h record.Batch) { builder.add(h.PartitionLeaderEpoch(), h.BaseOffset()) })
 		f.Close()
 	}
 	return builder.result(), nil

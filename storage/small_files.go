@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/storage/logdir"
 )
@@ -69,8 +70,8 @@ func parsePartitionMeta(name string, b []byte) (m partitionMeta, err error) {
 	return m, nil
 }
 
-// repairPartitionMeta recovers the content of a partition.metadata file b that has one flipped bit, two wrong bytes outside
-// the topic id, or a torn last line. ok is false for other corruption.
+// repairPartitionMeta recovers the content of a partition.metadata file b that has one flipped bit or a torn last line. ok is
+// false for other corruption.
 func repairPartitionMeta(b []byte, partition int32) (m partitionMeta, ok bool) {
 	if len(b) > kafkaMetaSize && len(b) < metaSize {
 		m, err := parsePartitionMeta("", b[:kafkaMetaSize])
@@ -80,17 +81,6 @@ func repairPartitionMeta(b []byte, partition int32) (m partitionMeta, ok bool) {
 	if len(b) != metaSize {
 		return m, false
 	}
-	if id, err := protocol.ParseUUID(string(b[kafkaMetaSize-idSize : kafkaMetaSize])); err == nil {
-		m, wrong := partitionMeta{id, partition}, 0
-		for i, c := range m.encode() { // a wrong id would change most digits of the checksum
-			if c != b[i] {
-				wrong++
-			}
-		}
-		if wrong <= 2 {
-			return m, true
-		}
-	}
 	for bit := range 8 * metaSize {
 		repaired := bytes.Clone(b)
 		repaired[bit/8] ^= 1 << (bit % 8)
@@ -99,6 +89,25 @@ func repairPartitionMeta(b []byte, partition int32) (m partitionMeta, ok bool) {
 		}
 	}
 	return m, false
+}
+
+// BelongsToOtherTopic reports whether the partition.metadata of a log without a topic id, although corrupt, shows that id is not its id.
+func (l *Log) BelongsToOtherTopic(id protocol.UUID) bool {
+	b, _ := vfs.ReadFile(l.fs(), l.file(partitionMetaName), maxMetaFile) // an unreadable file shows nothing
+	if len(b) < kafkaMetaSize {
+		return false
+	}
+	want := partitionMeta{topicID: id}.encode()
+	mostlyEqual := func(from, end int) bool {
+		equal := 0
+		for i := from; i < end; i++ {
+			if b[i] == want[i] {
+				equal++
+			}
+		}
+		return 2*equal > end-from
+	}
+	return mostlyEqual(0, kafkaMetaSize-idSize) && !mostlyEqual(kafkaMetaSize-idSize, kafkaMetaSize) && !bytes.Contains(b, []byte{0, 0})
 }
 
 // parseEpochs reads "epoch start" lines; both numbers must increase from line to line.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/dohle-io/dohle/internal/vfs"
+	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage/segment"
 )
@@ -137,16 +138,24 @@ func TestEpochsThatAKilledLeaderSavedAreDurableAfterTheNextFlush(t *testing.T) {
 	}
 }
 
-func TestTwoWrongBytesOutsideTheTopicIDDoNotLoseIt(t *testing.T) {
-	want := partitionMeta{testTopicID, 3}
-	for first := range metaSize - 1 {
-		b := want.encode()
-		b[first] ^= 0x40
-		b[metaSize-1] ^= 0x40
-		got, ok := repairPartitionMeta(b, 3)
-		require.Equal(t, first < kafkaMetaSize-idSize || first >= kafkaMetaSize, ok, "%q", b)
-		require.True(t, !ok || got == want)
+func TestACorruptTopicIDStillShowsThatTheLogIsNotOfAnotherTopic(t *testing.T) {
+	s := newSample(t)
+	for _, pos := range []int64{3, 25, 30} {
+		flipBit(t, s.clean, "/data/t-0/"+partitionMetaName, pos, 2)
 	}
+	l, _ := newTestStore(t, s.clean).open().store.Log(tp0)
+	require.Zero(t, l.TopicID())
+	require.False(t, l.BelongsToOtherTopic(testTopicID))
+	require.True(t, l.BelongsToOtherTopic(protocol.RandomUUID(rand.New(rand.NewPCG(1, 2)))))
+}
+
+func TestLeaderEpochsAreDerivedFromTheBatchesAfterACorruptOneToo(t *testing.T) {
+	s := newSample(t)
+	flipBit(t, s.clean, "/data/t-0/"+epochCheckpointName, 5, 1)
+	s.flipInBatch(t, s.clean, 1, 11, 2)
+	_, l := s.open(t, s.clean)
+	epoch, _ := l.EpochForOffset(s.batches[3].BaseOffset())
+	require.EqualValues(t, 2, epoch)
 }
 
 func TestTheLeftoversOfATruncationDoNotExplainAMissingFirstSegment(t *testing.T) {

@@ -74,7 +74,7 @@ func (u *update) execute(tp protocol.TopicPartition, a lifecycle.Assignment, ser
 		}
 	}
 	logs := store.LogsOf(tp)
-	inv := u.inventory(tp, logs, serving)
+	inv := u.inventory(tp, a.TopicID, logs, serving)
 	plan = lifecycle.Decide(inv, a)
 
 	// A loss of records is recorded before anything is renamed, and cleared afterwards, so that no crash in between hides it.
@@ -138,7 +138,7 @@ func (u *update) execute(tp protocol.TopicPartition, a lifecycle.Assignment, ser
 }
 
 // inventory describes a partition's logs and the log directories, as input for lifecycle.Decide.
-func (u *update) inventory(tp protocol.TopicPartition, logs []*storage.Log, serving *storage.Log) (inv lifecycle.Inventory) {
+func (u *update) inventory(tp protocol.TopicPartition, topicID protocol.UUID, logs []*storage.Log, serving *storage.Log) (inv lifecycle.Inventory) {
 	store := u.m.o.Store
 	dirs := store.Dirs()
 	inv.Clean = store.PreviousBrokerEpoch() >= 0
@@ -152,6 +152,9 @@ func (u *update) inventory(tp protocol.TopicPartition, logs []*storage.Log, serv
 	}
 	for _, l := range logs {
 		c := lifecycle.Log{Dir: slices.Index(dirs, l.Dir()), TopicID: l.TopicID(), Future: l.IsFuture(), Serving: l == serving, LastEpoch: lastEpoch(l), End: l.LogEndOffset()}
+		if c.TopicID.IsZero() && l.BelongsToOtherTopic(topicID) {
+			c.TopicID = protocol.UUID{15: 1} // reserved, so no topic has it
+		}
 		if l.Err() != nil {
 			c.Health = lifecycle.Unreadable
 		} else if l.Loss() != logdir.NoLoss {

@@ -101,6 +101,26 @@ func (seg *Segment) HasIntactBatch(pos, size int64) bool {
 	return next < size || err != nil
 }
 
+// ReadableHeaders calls visit with the batch headers in f, the log file of a segment that is not loaded yet. After an invalid header it
+// continues at the next intact batch. It ignores errors, which loading the segment reports.
+func ReadableHeaders(home *Home, base int64, f vfs.File, size int64, visit func(h record.Batch)) {
+	in := Existing(home, base, size, 0, false).Upto(Extent{Size: size}).unflushedInspection(f, base, noEnd)
+	for pos := int64(0); pos < size; {
+		last := pos
+		_, err := Headers(Name(base, LogSuffix), f, pos, size, func(h record.Batch, at int64) bool {
+			visit(h)
+			last = at
+			return true
+		})
+		if !isCorrupt(err) {
+			return
+		}
+		if pos, err = in.search(last, false); err != nil {
+			return
+		}
+	}
+}
+
 func allZero(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
 
 // zeroSector reports whether any disk sector of b is all zeros. b starts at file position pos and should begin with the base
