@@ -286,6 +286,24 @@ func TestACancelledReassignmentQuarantinesTheAddedReplica(t *testing.T) {
 	}
 }
 
+func TestALeaderEpochThatNoLeaderHasHadIsNotReported(t *testing.T) {
+	for flipped, want := range map[int32]int32{1: 1, 2: 0, 64: 0} {
+		r := newRig(t, vfs.NewMem())
+		p := r.topic("a", 1, 2)
+		_, err := r.append(p, AcksAll)
+		require.NoError(t, err)
+		r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Leader = 2 })
+		r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Leader = metadata.NoLeader })
+		b, err := p.log.ReadBytes(0, 1, 1)
+		require.NoError(t, err)
+		record.Batch(b).SetBaseOffset(1)
+		record.Batch(b).SetPartitionLeaderEpoch(flipped)
+		_, err = p.log.AppendAsFollower(b)
+		require.NoError(t, err)
+		require.Equal(t, []metadata.LogReport{{TopicID: p.TopicID(), LeaderEpoch: 2, LastEpoch: want, EndOffset: 2}}, r.m.LogReports())
+	}
+}
+
 func TestAssignedDirectoryIsUsed(t *testing.T) {
 	r := newRig(t, vfs.NewMem())
 	for i, dir := range dirIDs {

@@ -10,6 +10,7 @@ import (
 	"github.com/dohle-io/dohle/broker/replica/lifecycle"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
+	"github.com/dohle-io/dohle/storage"
 	"github.com/dohle-io/dohle/storage/logdir"
 )
 
@@ -36,10 +37,7 @@ func (m *Manager) LogReports() []metadata.LogReport {
 		r := metadata.LogReport{TopicID: p.topicID, Partition: p.tp.Partition, LeaderEpoch: reg.LeaderEpoch, LastEpoch: -1, Incomplete: p.Incomplete(),
 			StartOffset: p.unreadableEnd, EndOffset: p.unreadableEnd}
 		if p.log != nil {
-			r.LastEpoch, r.StartOffset, r.EndOffset = lastEpoch(p.log), p.log.LogStartOffset(), p.log.LogEndOffset()
-		}
-		if r.LastEpoch > reg.LeaderEpoch { // no leader has had this epoch, so it is corrupt
-			r.LastEpoch = -1
+			r.LastEpoch, r.StartOffset, r.EndOffset = plausibleEpoch(p.log, reg), p.log.LogStartOffset(), p.log.LogEndOffset()
 		}
 		reports = append(reports, r)
 	}
@@ -47,6 +45,23 @@ func (m *Manager) LogReports() []metadata.LogReport {
 		return cmp.Or(a.TopicID.Compare(b.TopicID), cmp.Compare(a.Partition, b.Partition))
 	})
 	return reports
+}
+
+// plausibleEpoch returns the last leader epoch of l that a leader can have had; -1 if there is none. A later one is a flipped bit in
+// the last batch, which was written in the returned epoch or after it.
+func plausibleEpoch(l *storage.Log, reg *metadata.Partition) int32 {
+	limit := reg.LeaderEpoch
+	if reg.Leader == metadata.NoLeader { // a change of the leader begins an epoch, so nobody has led in this one
+		limit--
+	}
+	if last := lastEpoch(l); last <= limit {
+		return last
+	}
+	epoch, end := l.EndOffsetForEpoch(limit)
+	if end <= l.LogStartOffset() {
+		return -1
+	}
+	return epoch
 }
 
 // Assignments returns the request that reports the log directories of this broker's replicas, for those that the metadata has in
