@@ -83,7 +83,7 @@ var ownEffects = map[string]string{
 	"dohle.metrics.profiling":                     "Serves Go's profiler at /debug/pprof/ on that address.",
 	"dohle.quarantine.retention.ms":               "How long corrupt bytes that were repaired, and records that were truncated below the high watermark, stay in `.quarantine` files in the partition's directory; also how long the added replicas of a cancelled reassignment stay. They are removed earlier when the disk is nearly full. 0: nothing is kept.",
 	"dohle.scrub.bytes.per.second":                "Rate at which the scrubber reads the logs of a broker to find corruption. 0: no scrubbing; reads are still verified.",
-	"dohle.scrub.interval.ms":                     "Minimum time between the starts of two scrubber passes. The first pass starts a minute after the broker.",
+	"dohle.scrub.interval.ms":                     "Minimum time between the starts of two scrubber passes. The first pass starts a minute after the broker. A controller verifies its metadata log at this interval, but at most once a minute.",
 	"dohle.unclean.recovery.timeout.ms":           "How long the controller waits for the other replicas of a partition in which none is known to be complete, before it elects the replica with the most complete log among those that reported. Records that only the missing replicas have are lost then.",
 }
 

@@ -52,6 +52,7 @@ type event struct {
 	whole    bool             // the last entry is the end of a batch
 	snapshot *snapshotEvent
 	leader   *leaderEvent
+	scrubbed *scrubEvent
 	request  *request
 	closed   uint64     // id of a closed connection
 	ended    *brokerKey // a broker whose process has exited: its listeners return "connection refused"
@@ -68,6 +69,12 @@ type snapshotEvent struct {
 type brokerKey struct {
 	id    int32
 	epoch int64
+}
+
+// scrubEvent is the result of Quorum.Scrub.
+type scrubEvent struct {
+	below   int64
+	corrupt bool
 }
 
 type leaderEvent struct{ id, epoch int32 }

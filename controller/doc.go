@@ -33,7 +33,7 @@
 //
 // # Goroutines and locks
 //
-// Run is the main goroutine. Another runs while a snapshot is written, and one probes each broker whose connection was
+// Run is the main goroutine. Others run while a snapshot is written or the log is scrubbed, and one probes each broker whose connection was
 // closed. Handle, ConnectionClosed and the quorum.Listener methods send events to Run. The decisions have no state of their
 // own.
 //

@@ -41,6 +41,8 @@ type loop struct {
 	noop, balance, unclean time.Time       // time of the next run; zero = never
 	expiry                 time.Time       // time of the next check for expired tokens; zero = never
 	trigger                metadata.SnapshotTrigger
+	scrubAt                time.Time     // of the next pass over the metadata log; zero while one runs
+	lastScrub              scrubEvent    // its corruption is cleared when a snapshot that replaces it is begun
 	writing                chan struct{} // closed when the running snapshot is written; nil = none
 	writers                sync.WaitGroup
 }
@@ -84,10 +86,29 @@ func (l *loop) commit(e event) error {
 	}
 	l.parked = l.parked[n:]
 	l.trigger.Add(bytes, e.at)
-	if e.whole && !l.loader.InTransaction() && l.trigger.Due(e.at) {
+	repairs := l.lastScrub.corrupt && l.committed >= l.lastScrub.below
+	if e.whole && l.writing == nil && !l.loader.InTransaction() && (repairs || l.trigger.Due(e.at)) {
+		l.lastScrub.corrupt = l.lastScrub.corrupt && !repairs
 		l.snapshot()
 	}
 	return nil
+}
+
+// scrubbed handles the result of a pass over the metadata log. A snapshot needs a record after the corrupt ones, which an idle
+// cluster may not write.
+func (l *loop) scrubbed(ctx context.Context, e event) {
+	l.lastScrub, l.scrubAt = *e.scrubbed, e.at.Add(l.scrubEvery())
+	if l.lastScrub.corrupt && l.active {
+		l.perform(ctx, Decision{Records: []metadata.Record{&metadata.NoOpRecord{}}}, nil)
+	}
+}
+
+func (l *loop) scrubConfig() config.View {
+	return config.BrokerView(l.o.Config, l.loader.Image().Configs.Broker(""), nil)
+}
+
+func (l *loop) scrubEvery() time.Duration {
+	return max(config.DohleScrubIntervalMs.Get(l.scrubConfig()), time.Minute)
 }
 
 // load replaces the committed image by a snapshot. The bootstrap snapshot is only kept for activate, which writes its

@@ -37,6 +37,8 @@ type Quorum interface {
 	LogEndOffset() int64
 	// WriteSnapshot writes a snapshot of everything below endOffset.
 	WriteSnapshot(endOffset int64, epoch int32, appendTime int64, write func(add func(value []byte) error) error) error
+	// Scrub verifies the log and the newest snapshot. If corrupt is true, it needs a snapshot that ends above the offset below.
+	Scrub(ctx context.Context) (below int64, corrupt bool)
 }
 
 // Options configure a Controller. Config is the node's static configuration; dynamic broker configs come from the

@@ -24,6 +24,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		rejections: &zerolog.BurstSampler{Burst: 1, Period: time.Minute}}
 	l.trigger.MaxBytes = config.MetadataLogMaxRecordBytesBetweenSnapshots.Get(c.o.Config)
 	l.trigger.MaxAge = config.MetadataLogMaxSnapshotIntervalMs.Get(c.o.Config)
+	l.scrubAt = c.o.Clocks.Real.Now().Add(l.scrubEvery()) // the start has just read the log
 	defer l.stop()
 	timer := c.o.Clocks.Real.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -116,6 +117,8 @@ func (l *loop) handle(ctx context.Context, e event) error {
 		return l.commit(e)
 	case e.snapshot != nil:
 		return l.load(e.snapshot)
+	case e.scrubbed != nil:
+		l.scrubbed(ctx, e)
 	case e.leader != nil:
 		l.deactivate()
 		if e.leader.id == l.o.NodeID {
@@ -167,6 +170,9 @@ func (l *loop) expire(ctx context.Context, now time.Time, id int32, why string) 
 // tick runs the periodic tasks that are due. It runs after every event, so that a heartbeat in the inbox keeps its
 // session alive.
 func (l *loop) tick(ctx context.Context, now time.Time) {
+	if due(true, l.scrubAt, now) {
+		l.scrub(ctx)
+	}
 	if !l.active {
 		return
 	}
@@ -210,15 +216,14 @@ func due(active bool, at, now time.Time) bool { return active && !at.IsZero() &&
 
 // pause returns the time until the next periodic task.
 func (l *loop) pause(now time.Time) time.Duration {
-	const long = time.Hour
-	if !l.active {
-		return long
-	}
-	wait := long
+	wait := time.Hour
 	next := func(at time.Time) {
 		if !at.IsZero() {
 			wait = min(wait, at.Sub(now))
 		}
+	}
+	if next(l.scrubAt); !l.active {
+		return max(wait, 0)
 	}
 	next(l.balance)
 	next(l.unclean)
@@ -239,11 +244,8 @@ func (l *loop) alone() bool {
 	return l.active && l.latest.OnlyNode(l.o.NodeID)
 }
 
-// snapshot writes the committed image in a goroutine, one at a time. After a failure the next trigger tries again.
+// snapshot writes the committed image in a goroutine; none may be running. After a failure the next trigger tries again.
 func (l *loop) snapshot() {
-	if l.writing != nil {
-		return
-	}
 	img := l.loader.Image()
 	done := make(chan struct{})
 	l.writing = done
@@ -257,4 +259,17 @@ func (l *loop) snapshot() {
 			l.o.Log.Error().Err(err).Int64("offset", img.Offset).Msg("failed to write metadata snapshot")
 		}
 	}()
+}
+
+// scrub verifies the metadata log in a goroutine, unless scrubbing is disabled. The result is an event.
+func (l *loop) scrub(ctx context.Context) {
+	l.scrubAt = time.Time{}
+	enabled := config.DohleScrubBytesPerSecond.Get(l.scrubConfig()) > 0
+	l.writers.Go(func() {
+		var e scrubEvent
+		if enabled {
+			e.below, e.corrupt = l.o.Quorum.Scrub(ctx)
+		}
+		l.post(event{scrubbed: &e})
+	})
 }

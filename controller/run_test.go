@@ -37,6 +37,7 @@ type fakeQuorum struct {
 	snapshots []quorum.SnapshotID
 	snapshot  [][]byte
 	resigned  []int32 // epochs
+	corrupt   bool    // until the next snapshot
 }
 
 func (q *fakeQuorum) Resign(epoch int32) {
@@ -114,8 +115,14 @@ func (q *fakeQuorum) WriteSnapshot(end int64, epoch int32, _ int64, write func(a
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.snapshots = append(q.snapshots, quorum.SnapshotID{EndOffset: end, Epoch: epoch})
-	q.snapshot = values
+	q.snapshot, q.corrupt = values, false
 	return err
+}
+
+func (q *fakeQuorum) Scrub(context.Context) (int64, bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.end, q.corrupt
 }
 
 func (q *fakeQuorum) batches() int {
@@ -483,4 +490,20 @@ func TestEveryDecidedRequestHasAnErrorResponse(t *testing.T) {
 		require.Equal(t, key, resp.Key())
 		require.NotEmpty(t, resp.AppendTo(nil))
 	}
+}
+
+func TestAnIdleControllerWritesASnapshotWhenItsLogIsCorrupt(t *testing.T) {
+	running(t, func(t *testing.T, _ *Controller, q *fakeQuorum) {
+		q.lead(1)
+		time.Sleep(90 * time.Minute)
+		synctest.Wait()
+		require.Empty(t, q.snapshots)
+		end := q.LogEndOffset()
+		q.mu.Lock()
+		q.corrupt = true
+		q.mu.Unlock()
+		time.Sleep(3 * time.Hour)
+		synctest.Wait()
+		require.Equal(t, []quorum.SnapshotID{{EndOffset: end + 1, Epoch: 1}}, q.snapshots)
+	})
 }

@@ -34,6 +34,8 @@ type disk struct {
 	closed     bool        // closed by loop.repair
 	sincePoint int         // bytes appended since the recovery point was written
 
+	corruptBelow *int64 // Node.Scrub has found corruption below this offset, or in a snapshot; only used by the loop
+
 	mu        sync.Mutex
 	snapshots []SnapshotID // sorted
 }
@@ -329,6 +331,10 @@ func (d *disk) emptyBehind(id SnapshotID) error {
 	if err := d.log.Flush(id.EndOffset); err != nil {
 		return err
 	}
+	return d.dropSnapshotsBefore(id)
+}
+
+func (d *disk) dropSnapshotsBefore(id SnapshotID) error {
 	var kept []SnapshotID
 	for _, s := range d.listSnapshots() {
 		if s.Compare(id) >= 0 {

@@ -578,6 +578,53 @@ func TestCorruptSnapshotIsReplacedByTheLog(t *testing.T) {
 	})
 }
 
+func TestScrubbedCorruptionIsReplacedByASnapshotOnAllVoters(t *testing.T) {
+	const batchSize = 69
+	all := func(add func([]byte) error) error { return add([]byte("all")) }
+	for _, ids := range [][]int32{{1}, {1, 2, 3}} {
+		for _, c := range []struct {
+			snapshot bool
+			back     int // bytes before the end of the file
+		}{{true, 80}, {false, 2}, {false, batchSize - 7}, {false, batchSize - 15}, {false, 2*batchSize + 2}} {
+			onSite(t, int32(len(ids)), false, func(s *site) {
+				s.start(ids...)
+				n := s.nodes[s.commit("a")]
+				old := SnapshotID{n.HighWatermark(), n.shown.Load().epoch}
+				s.commit("b")
+				name := firstSegment
+				if c.snapshot {
+					name = path.Join(logDir, old.String()+snapshotEnding)
+				}
+				for _, id := range ids {
+					require.NoError(t, s.nodes[id].WriteSnapshot(old.EndOffset, old.Epoch, 1, all))
+					synctest.Wait() // for retention
+					_, corrupt := s.nodes[id].Scrub(t.Context())
+					require.False(t, corrupt)
+					s.flip(id, name, len(s.files(id)[name])-c.back, 1)
+					below, corrupt := s.nodes[id].Scrub(t.Context())
+					require.True(t, corrupt, "%+v", c)
+					require.Equal(t, old.EndOffset+1, below)
+				}
+				s.commit("c")
+				for _, id := range ids {
+					require.NoError(t, s.nodes[id].WriteSnapshot(old.EndOffset+2, old.Epoch, 1, all))
+					synctest.Wait() // for retention
+					require.NotContains(t, s.files(id), name)
+					_, corrupt := s.nodes[id].Scrub(t.Context())
+					require.False(t, corrupt)
+				}
+				s.stop(ids...)
+				s.start(ids...)
+				s.commit("d")
+				for _, id := range ids {
+					require.Contains(t, strings.Join(s.nodes[id].heard.all(), " "), "all")
+					require.False(t, s.quarantined(id))
+				}
+			})
+		}
+	}
+}
+
 func TestOnlyControllerStartsWithoutQuorumState(t *testing.T) {
 	onSite(t, 1, false, func(s *site) {
 		s.start(1)

@@ -67,6 +67,8 @@
 // its log and is recovering. The only controller returns an error with path and reason instead, and so does any node for a
 // kraft.version above 1. A failed write or fsync ends Run; nothing is retried.
 //
+// Node.Scrub finds corruption while the state is still in memory, and has it replaced by a new snapshot (scrub.go).
+//
 // # Goroutines and locks
 //
 // All goroutines are started in run.go and end with Run: the loop (which owns the Core and all writes), one per listener,

@@ -215,7 +215,7 @@ func (l *loop) cannotServe(err error) {
 		l.inbox.put(&op{kind: opCorrupt, disk: l.disk, cause: err})
 	default:
 		l.o.Alerts.Raise(alert.Alert{Kind: alert.MetadataCorrupt, Subject: l.disk.dir, Reason: err.Error() + ". No other controller has this log",
-			Remedy: "Keep this node running until it has written its next snapshot (metadata.log.max.snapshot.interval.ms), which replaces these bytes"})
+			Remedy: "Keep this node running until the next pass of the scrubber (dohle.scrub.interval.ms) has replaced these bytes with a snapshot"})
 	}
 }
 
@@ -239,6 +239,14 @@ func checkBatch(b record.Batch, offset int64) error {
 	return nil
 }
 
+// checkStored is checkBatch for a batch of this log, whose epoch is known.
+func (d *disk) checkStored(b record.Batch, offset int64) error {
+	if epoch, ok := d.log.EpochForOffset(offset); ok && epoch != b.PartitionLeaderEpoch() {
+		return fmt.Errorf("the batch has epoch %d instead of %d", b.PartitionLeaderEpoch(), epoch)
+	}
+	return checkBatch(b, offset)
+}
+
 // read returns verified batches from offset, which is the start of one, up to end: about maxBytes, and at least one batch.
 func (d *disk) read(offset int64, maxBytes int, end int64) (all []byte, batches []record.Batch, err error) {
 	all, err = d.log.ReadBytes(offset, maxBytes, end)
@@ -250,9 +258,7 @@ func (d *disk) read(offset int64, maxBytes int, end int64) (all []byte, batches 
 		if batch, b, err = record.Next(b); err != nil {
 			break
 		}
-		if epoch, ok := d.log.EpochForOffset(offset); ok && epoch != batch.PartitionLeaderEpoch() {
-			err = fmt.Errorf("the batch has epoch %d instead of %d", batch.PartitionLeaderEpoch(), epoch)
-		} else if err = checkBatch(batch, offset); err == nil {
+		if err = d.checkStored(batch, offset); err == nil {
 			batches, offset = append(batches, batch), batch.NextOffset()
 		}
 	}

@@ -42,13 +42,7 @@ func (d *disk) clean(l Limits, nowMs int64) (changed bool, remove []string, err 
 				break
 			}
 		}
-		next := ids[first+1].EndOffset
-		if next > d.log.LogStartOffset() {
-			if err := d.log.IncrementLogStartOffset(next); err != nil {
-				return false, nil, err
-			}
-		}
-		if _, err := d.log.DeleteSegmentsBefore(next); err != nil {
+		if err := d.dropLogBelow(ids[first+1].EndOffset); err != nil {
 			return false, nil, err
 		}
 		total -= sizes[first]
@@ -66,6 +60,17 @@ func (d *disk) clean(l Limits, nowMs int64) (changed bool, remove []string, err 
 	}
 	d.setSnapshots(ids[first:])
 	return first > 0, remove, nil
+}
+
+// dropLogBelow raises the log start to offset, at which a snapshot ends, and deletes the segments below it.
+func (d *disk) dropLogBelow(offset int64) error {
+	if offset > d.log.LogStartOffset() {
+		if err := d.log.IncrementLogStartOffset(offset); err != nil {
+			return err
+		}
+	}
+	_, err := d.log.DeleteSegmentsBefore(offset)
+	return err
 }
 
 func (d *disk) olderThan(id SnapshotID, age time.Duration, nowMs int64) (bool, error) {

@@ -219,7 +219,10 @@ func (l *loop) handleOne(o *op) error {
 		}
 		l.disk.setSnapshots(append(l.disk.listSnapshots(), o.snapshot))
 		l.cleanAt = l.now()
-		close(o.done)
+		err := l.dropCorrupt(o.snapshot)
+		if close(o.done); err != nil {
+			return err
+		}
 		return l.snapshotsChanged()
 	case opCorrupt:
 		if o.disk != l.disk {
