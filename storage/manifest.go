@@ -20,7 +20,7 @@ const (
 	manifestName = "dohle-manifest" + segment.DeletedSuffix
 	maxManifest  = 64 << 20
 
-	// smallLog is the size up to which a single-segment log has no manifest, because reading its batches is just as cheap.
+	// smallLog is the size up to which a single-segment log without gaps has no manifest, because reading its batches is just as cheap.
 	smallLog = 1 << 20
 )
 
@@ -41,33 +41,49 @@ func identifySnapshot(offset int64, content []byte) snapshotID {
 type manifestState struct {
 	exists   bool
 	written  []*segment.Segment // the segments that the file describes; nil if the file must be rewritten
+	gaps     segment.Gaps       // of the last of them, as written
 	snapshot snapshotID
 }
 
-// encode returns the contents of the manifest file. They include the topic id and partition, covered by the checksum.
+// encode returns the contents of the manifest file. They include the topic id and partition, covered by the checksum. Version 1
+// adds the segments' gaps, and is written only if there are any.
 func (m *manifest) encode(id protocol.UUID, partition int32) []byte {
 	fields := []int64{m.cleanedTo, m.snapshot.offset, m.snapshot.crc}
-	for _, s := range m.segments {
-		fields = append(fields, s.Base, s.Size, s.FirstCRC, s.TxnCRC)
+	var version byte
+	if slices.ContainsFunc(m.segments, func(s segment.Summary) bool { return s.Gaps != segment.Gaps{} }) {
+		version = 1
 	}
-	b := binary.BigEndian.AppendUint32(append([]byte{0, 0, 0, 0}, id[:]...), uint32(partition))
+	for _, s := range m.segments {
+		if fields = append(fields, s.Base, s.Size, s.FirstCRC, s.TxnCRC); version == 1 {
+			fields = append(fields, s.Gaps.From, s.Gaps.End, int64(s.Gaps.Sum))
+		}
+	}
+	b := binary.BigEndian.AppendUint32(append([]byte{0, 0, 0, version}, id[:]...), uint32(partition))
 	for _, n := range fields {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
 	return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
 }
 
-// parseManifest returns false for a file that is corrupt, has another version or belongs to another log.
+// parseManifest returns false for a file that is corrupt, has an unknown version or belongs to another log.
 func parseManifest(b []byte, id protocol.UUID, partition int32) (m manifest, ok bool) {
-	const fieldsAt, segmentsAt, each = 24, 48, 32
-	if len(b) < segmentsAt+each {
+	const fieldsAt, segmentsAt = 24, 48
+	if len(b) < segmentsAt {
 		return m, false
+	}
+	each, withGaps := 32, b[3] == 1
+	if withGaps {
+		each = 56
 	}
 	field := func(at, i int) int64 { return int64(binary.BigEndian.Uint64(b[at+8*i:])) }
 	m.cleanedTo, m.snapshot = field(fieldsAt, 0), snapshotID{field(fieldsAt, 1), field(fieldsAt, 2)}
 	for at, last := segmentsAt, int64(-1); at+each <= len(b) && field(at, 0) > last; at += each {
 		last = field(at, 0)
-		m.segments = append(m.segments, segment.Summary{Base: last, Size: field(at, 1), FirstCRC: field(at, 2), TxnCRC: field(at, 3)})
+		s := segment.Summary{Base: last, Size: field(at, 1), FirstCRC: field(at, 2), TxnCRC: field(at, 3)}
+		if withGaps {
+			s.Gaps = segment.Gaps{From: field(at, 4), End: field(at, 5), Sum: uint64(field(at, 6))}
+		}
+		m.segments = append(m.segments, s)
 	}
 	return m, len(m.segments) > 0 && slices.Equal(b, m.encode(id, partition))
 }
@@ -84,6 +100,9 @@ func (m manifest) below(point, cleanedTo int64, files map[string]int64) (_ manif
 		return manifest{}, false
 	}
 	for i, s := range m.segments {
+		if s.Gaps.End > point {
+			m.segments[i].Gaps = segment.Gaps{}
+		}
 		if s.Base > point {
 			if m.segments = m.segments[:i]; i > 0 {
 				m.segments[i-1].FirstCRC, m.segments[i-1].TxnCRC = segment.Unknown, segment.Unknown
@@ -118,7 +137,7 @@ func (m *manifest) expect(list []*segment.Segment) {
 	for _, s := range m.segments {
 		if i := segment.Floor(list, s.Base); i >= 0 && list[i].Base() == s.Base {
 			if i == len(list)-1 && s.FirstCRC != segment.Unknown { // the later segments are missing, so this one becomes active and will grow
-				s.FirstCRC = segment.Unknown
+				s.FirstCRC, s.Gaps = segment.Unknown, segment.Gaps{}
 			}
 			list[i].Expect(s)
 		}
@@ -167,7 +186,7 @@ func (l *Log) writeManifest(without *segment.Segment, sync bool) error {
 // replaceManifest is writeManifest, except that it keeps the old file and returns the error if there is no space.
 func (l *Log) replaceManifest(without *segment.Segment, sync bool) error {
 	v := l.view.Load()
-	if !l.repairable() || !l.manifest.exists && len(v.segments) == 1 && v.tail.Size <= smallLog {
+	if !l.repairable() || !l.manifest.exists && len(v.segments) == 1 && v.tail.Size <= smallLog && v.active().Gaps().End == 0 {
 		return nil
 	}
 	m := manifest{snapshot: l.manifest.snapshot}
@@ -180,18 +199,20 @@ func (l *Log) replaceManifest(without *segment.Segment, sync bool) error {
 		m.segments = append(m.segments, s)
 	}
 	err := vfs.WriteFileAtomic(l.fs(), l.file(manifestName), m.encode(l.TopicID(), l.tp.Partition), sync)
+	l.manifest.gaps = m.segments[len(m.segments)-1].Gaps
 	if l.manifest.exists, l.manifest.written = true, v.segments; vfs.NoSpace(err) {
 		l.manifest.written = nil
 	}
 	return err
 }
 
-// flushManifest writes the manifest during a flush, if a segment or a snapshot has been added or removed since it was last
+// flushManifest writes the manifest during a flush, if a segment, a gap or a snapshot has been added or removed since it was last
 // written. If the disk is full, the old manifest stays valid, because the recovery point does not advance.
 func (l *Log) flushManifest(w *flushWork, sync bool) error {
 	if n := len(w.snapshots); n > 0 {
 		l.manifest.snapshot = identifySnapshot(w.snapshots[n-1].offset, w.snapshots[n-1].bytes)
-	} else if was := l.manifest.written; !w.closing && len(was) > 0 && l.view.Load().sameSegments(&view{segments: was}) {
+	} else if was, v := l.manifest.written, l.view.Load(); !w.closing && len(was) > 0 && v.sameSegments(&view{segments: was}) &&
+		v.active().Gaps() == l.manifest.gaps {
 		return nil
 	}
 	err := l.replaceManifest(nil, sync)
@@ -199,6 +220,16 @@ func (l *Log) flushManifest(w *flushWork, sync bool) error {
 		w.names = max(w.names, entriesChanged)
 	}
 	return err
+}
+
+// outdateManifest makes the next flush write the manifest. Call it without locks held.
+func (l *Log) outdateManifest() {
+	l.files.Lock()
+	defer l.files.Unlock()
+	l.manifest.written = nil
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.queueLocked(0)
 }
 
 // isDeleted reports whether a file in a partition's directory has been renamed for deletion.

@@ -226,6 +226,7 @@ func (l *Log) Salvage(r Range) (p Patch, ok bool) {
 	if v.part(i).CopyBytes(&b, r.Pos, r.EndPos) != nil {
 		return p, false
 	}
+	v.segments[i].RestoreMoved(b, r.Pos)
 	var batches []record.Batch
 	for rest := []byte(b); len(rest) > 0; {
 		batch, more, err := record.Next(rest)

@@ -133,7 +133,7 @@ func (c *cursor) read(l *Log, v *view) (int, error) {
 		if i < len(v.segments)-1 { // open the file by name: it may have been removed or replaced
 			seg.Close()
 		}
-		if n, err := checkSegment(seg); n > 0 || err != nil {
+		if n, err := l.checkSegment(seg); n > 0 || err != nil {
 			c.offset = seg.End
 			return n, err
 		}
@@ -175,11 +175,16 @@ func (c *cursor) read(l *Log, v *view) (int, error) {
 }
 
 // checkSegment reads a segment's time index and transaction index, which rebuilds them if they are corrupt; retention and
-// read_committed consumers rely on them. A segment with known corrupt ranges is instead inspected in full, because unreadable
+// read_committed consumers rely on them. It also checks the base offsets next to gaps. A segment with known corrupt ranges is instead inspected in full, because unreadable
 // bytes may have become readable again. bytes is then the segment's size, otherwise 0.
-func checkSegment(seg segment.View) (bytes int, err error) {
+func (l *Log) checkSegment(seg segment.View) (bytes int, err error) {
 	if len(seg.Ranges()) > 0 {
 		return int(seg.Size), seg.Inspect(nil)
+	}
+	if learned, err := seg.ScrubGaps(); err != nil {
+		return 0, err
+	} else if learned {
+		l.outdateManifest()
 	}
 	if _, _, err := seg.LargestTimestamp(); err != nil {
 		return 0, err

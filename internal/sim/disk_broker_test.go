@@ -43,9 +43,10 @@ type broker struct {
 	reliedOn bool // a fault was allowed because of its files while it was not active; it may have crashed before it synced them
 
 	// By partition, for the fault plan:
-	suspect   [maxPartitions]int  // life in which a small file was corrupted, until the replica is in sync in a later one; -1 after a reassignment has removed it
-	corrupted [maxPartitions]bool // a segment was corrupted at some time
-	late      [maxPartitions]bool // that was during a reassignment, perhaps after the verification
+	suspect   [maxPartitions]int    // life in which a small file was corrupted, until the replica is in sync in a later one; -1 after a reassignment has removed it
+	corrupted [maxPartitions]bool   // a segment was corrupted at some time
+	late      [maxPartitions]bool   // that was during a reassignment, perhaps after the verification
+	moved     [maxPartitions]string // file name of the segment of a compacted log in which a base offset was flipped
 }
 
 // process is the state that ends with a broker's process.
@@ -403,9 +404,12 @@ func (b *broker) atRisk(i int32) bool { return b.unlinked[i] || b.fragile[i] }
 
 // scrub does a whole pass of the scrubber. While there are faults, it leaves some corruption for others to find.
 func (b *broker) scrub() {
-	if !b.quiet && b.x.lazyScrubber {
-		return
+	if b.quiet || !b.x.lazyScrubber {
+		b.scrubAll()
 	}
+}
+
+func (b *broker) scrubAll() {
 	for pass, more := b.store.NewScrubber(), true; more; {
 		_, more = pass.Step()
 	}

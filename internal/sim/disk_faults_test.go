@@ -251,8 +251,13 @@ func (b *broker) flipSegment(i int32) bool {
 	// Half of the flips hit base offset, length, leader epoch or magic, which the checksum does not cover.
 	start, field, bit := oneOf(b.rng, starts...), b.rng.IntN(oneOf(b.rng, 17, 130)), byte(1)<<b.rng.IntN(8)
 	batch, _, _ := record.Next(content[start:])
-	if epoch, offset := field >= 12 && field < 16, field < 8; field >= len(batch) ||
-		(epoch || offset && b.x.histories[i].compacted) && (batch.LastOffset() >= b.recoveryPoint(i, name) || b.suspect[i] > 0) {
+	if b.x.histories[i].compacted && (field < 8 || field%3 == 0) {
+		if field%3 == 0 { // a low bit of the base offset, which can move the batch within a gap
+			field, bit = 7, 1<<(field/3%2)
+		}
+		return b.flipNextToGap(i, name, start+field, bit)
+	}
+	if epoch := field >= 12 && field < 16; field >= len(batch) || epoch && (batch.LastOffset() >= b.recoveryPoint(i, name) || b.suspect[i] > 0) {
 		return false // a limit of the file format: only a flushed and intact leader-epoch-checkpoint can contradict these
 	}
 	fragile := b.fragile[i]
@@ -263,11 +268,33 @@ func (b *broker) flipSegment(i int32) bool {
 	return done
 }
 
+// flipNextToGap flips a bit of a base offset in a compacted log. Only the digest in the manifest may show that, and a running broker
+// checks it at its first read of the segment and in each pass of the scrubber. So one of these comes next. The digest cannot be checked
+// if another header of the segment is corrupt, or the manifest is removed for lack of space.
+func (b *broker) flipNextToGap(i int32, name string, at int, bit byte) bool {
+	p := b.replica(i)
+	if p == nil || p.Log().Path() != path.Dir(name) || b.suspect[i] > 0 || b.moved[i] != "" || b.x.enabled["enospc"] ||
+		!b.complete(i, path.Dir(name)) || b.faults[slotOf(name)].until >= b.events {
+		return false
+	}
+	b.scrubAll() // it derives digests that a crash has lost
+	if b.store.FlushDirty() != nil || !b.alive() || !b.corrupt(i, name, at, func(rest []byte) []byte { return []byte{rest[0] ^ bit} }) {
+		return false
+	}
+	b.moved[i] = path.Base(name)
+	b.count("flipped base offsets in compacted logs")
+	if b.rng.IntN(2) == 0 {
+		return b.killed()
+	}
+	b.scrubAll()
+	return true
+}
+
 // corrupt overwrites committed records of partition i at a position of a segment, with what change makes of the bytes from there on.
 // A closed and flushed segment may be hit even if all other replicas are corrupt, too, as long as that is in other places.
 func (b *broker) corrupt(i int32, name string, at int, change func(rest []byte) []byte) bool {
 	dir := path.Dir(name)
-	if !strings.HasPrefix(path.Base(dir), b.parts[i].String()) || b.drives.at(name) == nil {
+	if !strings.HasPrefix(path.Base(dir), b.parts[i].String()) || b.drives.at(name) == nil || path.Base(name) == b.moved[i] {
 		return false
 	}
 	files := b.segments(i, dir)

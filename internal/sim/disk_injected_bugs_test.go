@@ -38,6 +38,8 @@ var diskBugs = []diskBug{
 	// Corruption.
 	{"records leave the broker unverified", "flip-segment,produce-burst", [][3]string{{"storage/segment/slice.go",
 		`c, end := &s.check, s.pos+s.n`, `if INJECTED { err := ReadFull(s.file, p, pos); s.check.next = s.v.End; return err }; c, end := &s.check, s.pos+s.n`}}},
+	{"a batch that moves within a gap is not noticed", "flip-segment,produce-burst", [][3]string{{"storage/segment/gaps.go",
+		`return g, g.End > 0 &&`, `return g, !INJECTED && g.End > 0 &&`}}},
 	{"a corrupt range is never repaired", "flip-segment,produce-burst", [][3]string{{"broker/repair/round.go",
 		`if patch.End > at {`, `if !INJECTED && patch.End > at {`}}},
 	{"a missing first segment is taken for a later log start", "stop,kill,remove-segment", [][3]string{{"storage/corrupt.go",

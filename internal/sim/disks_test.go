@@ -60,7 +60,7 @@ func TestDisks(t *testing.T) {
 		return
 	}
 	expected := []string{"acknowledged", "batches read", "clean stops", "crashes during I/O", "failed operations", "moves completed", "elections by log", "compactions", "requests for repairs", "reassignments completed",
-		"reassignments cancelled"}
+		"reassignments cancelled", "flipped base offsets in compacted logs"}
 	for _, f := range slices.Concat(faults, offlineFaults) {
 		if !slices.Contains(strings.Split(*without, ","), f.name) {
 			expected = append(expected, f.name)

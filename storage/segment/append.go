@@ -35,6 +35,7 @@ func (seg *Segment) Append(records []byte) error {
 	interval := int(seg.home.IndexInterval.Load())
 	seg.mu.Lock()
 	defer seg.mu.Unlock()
+	gaps := seg.Gaps()
 	for rest := records; len(rest) > 0; {
 		var e record.Stored
 		e, rest, _ = record.NextStored(rest)
@@ -44,8 +45,10 @@ func (seg *Segment) Append(records []byte) error {
 		}
 		seg.note(b, pos, interval)
 		pos += int64(len(e))
+		gaps.add(seg.tail.End, b.BaseOffset(), b.NextOffset())
 		seg.tail.End = b.NextOffset()
 	}
+	seg.setGaps(gaps)
 	seg.tail.Size = pos
 	return nil
 }

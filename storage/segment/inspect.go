@@ -49,7 +49,7 @@ func (v View) inspectLocked(end int64, open bool, progress func(bytes int)) erro
 	switch {
 	case err == nil:
 		in.file.f = f
-		err = in.run()
+		err = in.runWithGaps(f)
 		v.release()
 	case v.Size == 0 && isNotExist(err):
 		err = in.run()
@@ -118,12 +118,39 @@ type inspection struct {
 	reason  string
 }
 
+// runWithGaps is run with a check of the segment's Gaps. If neither a moved batch nor a corrupt range explains a mismatch, the
+// whole file is corrupt.
+func (in *inspection) runWithGaps(f vfs.File) error {
+	v := in.v
+	v.End = in.end
+	moved, differ, failed := v.findMoved(f)
+	in.moved, in.gapsLegal = moved, in.gapsLegal || moved.found // the digest confirms the other gaps
+	if err := in.run(); err != nil || len(in.ranges) > 0 {
+		return err
+	}
+	if differ && failed == nil {
+		in.findings = findings{ranges: []Range{{v.base, in.end, 0, v.Size, reasonExchanged}}}
+	}
+	return failed
+}
+
 func (in *inspection) run() error {
 	size, pos := in.v.Size, int64(0)
-	for pos < size && !(in.open && max(in.next, in.pending.next) >= in.end) {
+	for pos < size {
+		// A batch that follows a gap and reaches the recovery point may have moved there, onto the offsets of the next one.
+		reached := in.open && max(in.next, in.pending.next) >= in.end
+		if reached && in.pending.base <= in.next {
+			break
+		}
 		e, reason, err := in.entryAt(pos)
 		if err != nil {
 			return err
+		}
+		if reached && (reason != "" || e.next > in.end) {
+			break
+		}
+		if in.moved.found && in.moved.pos == pos {
+			reason = reasonMoved
 		}
 		if reason == "" && in.open && in.bad >= 0 && e.base == in.end {
 			size = pos

@@ -74,10 +74,11 @@ type findings struct {
 	gaps       bool // intact batches have gaps between their offsets
 	oddEpochs  bool // the epoch cache contradicts the segment's batches
 	wasCorrupt bool // this or an earlier inspection has found ranges
+	moved      movedBatch
 }
 
 func (f *findings) equal(g *findings) bool {
-	return f != nil && f.gaps == g.gaps && f.oddEpochs == g.oddEpochs && f.wasCorrupt == g.wasCorrupt && slices.Equal(f.ranges, g.ranges)
+	return f != nil && f.gaps == g.gaps && f.oddEpochs == g.oddEpochs && f.wasCorrupt == g.wasCorrupt && f.moved == g.moved && slices.Equal(f.ranges, g.ranges)
 }
 
 // Ranges returns the known corrupt ranges, in order. The result must not be modified.

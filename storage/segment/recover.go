@@ -66,6 +66,7 @@ func (v View) recover(point int64, last bool, lastEpoch *int32, skipped func(r R
 	}
 	seg.txns = txnIndex{}
 	seg.firstTime, seg.tail.End = record.NoTimestamp, seg.base
+	var gaps Gaps
 	visit := func(h, b record.Batch, at int64) error {
 		switch {
 		case h.BaseOffset() < seg.tail.End || h.LastOffsetDelta() < 0 || h.LastOffset()-seg.base > math.MaxInt32,
@@ -82,6 +83,7 @@ func (v View) recover(point int64, last bool, lastEpoch *int32, skipped func(r R
 		}
 		idx.add(h, at)
 		*lastEpoch = max(*lastEpoch, h.PartitionLeaderEpoch())
+		gaps.add(seg.tail.End, h.BaseOffset(), h.NextOffset())
 		seg.tail.End = h.NextOffset()
 		return nil
 	}
@@ -160,6 +162,12 @@ func (v View) recover(point int64, last bool, lastEpoch *int32, skipped func(r R
 		seg.addRange(r)
 		skipped(r, epoch)
 		pos, seg.tail.End, *lastEpoch = r.EndPos, r.End, epoch
+	}
+	if !last && bad == nil && pos > 0 {
+		gaps.add(seg.tail.End, successor, successor)
+	}
+	if len(seg.Ranges()) == 0 { // a range may hide gaps
+		seg.setGaps(gaps)
 	}
 	idx.finish()
 	seg.idx, seg.tail.Size = idx.idx, pos

@@ -90,7 +90,7 @@ var ErrStop = errors.New("stop")
 
 // Batches reads whole batches from pos on, using large reads into buf, verifies them and calls visit for each until visit
 // returns an error. A message older than magic 2 is converted to a batch. before is called before each read of n bytes. A
-// wrong base offset may be detected only at the following batch. At a corrupt range, Batches stops with a *RangeError. See
+// wrong base offset may be detected only at the following batch, or at the end. At a corrupt range, Batches stops with a *RangeError. See
 // ShouldRetry.
 func (v View) Batches(pos int64, buf []byte, before func(n int) error, visit func(b record.Batch, pos int64) error) (err error) {
 	known := v.findings.Load()
@@ -102,11 +102,14 @@ func (v View) Batches(pos int64, buf []byte, before func(n int) error, visit fun
 		}
 	}
 	var visitErr error
+	gaps, checkGaps := v.checkableGaps()
+	diff := gaps.batches()
 	if pos < limit {
 		err = v.entries(pos, limit, buf, before, func(e record.Stored, at int64) error {
 			if err := c.follow(&v, e.Header(), at); err != nil {
 				return err
 			}
+			diff ^= gaps.hashOf(e.Header().BaseOffset(), c.next)
 			b, err := e.Batch(v.home.Codecs)
 			if err != nil {
 				return badEntry(v.logName(), at, err)
@@ -120,6 +123,8 @@ func (v View) Batches(pos int64, buf []byte, before func(n int) error, visit fun
 		return nil
 	case visitErr != nil:
 		return visitErr
+	case err == nil && stop == nil && pos == 0 && checkGaps && diff != 0:
+		err = v.Corrupt(-1, errors.New(reasonMoved))
 	case err == nil && stop == nil && c.next >= 0:
 		err = v.checkEnd(c.next)
 	}

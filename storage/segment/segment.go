@@ -69,6 +69,10 @@ type Segment struct {
 	identity   atomic.Pointer[identity] // of a closed segment; nil if it is not known
 	identified atomic.Bool              // the log file has been checked against identity
 
+	gaps         atomic.Pointer[Gaps] // nil if the segment has no gaps, or they are not known
+	gapsChecked  atomic.Bool          // the log file has been checked against gaps
+	checkingGaps sync.Mutex           // held through the first check, so that concurrent readers share it
+
 	loadingTxns sync.Mutex // held while the transaction index is read or rebuilt; taken before inspecting
 
 	// Only the log's writer changes these. Once the segment is sealed, tail does not change.

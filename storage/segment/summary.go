@@ -16,6 +16,7 @@ type Summary struct {
 	Base, Size int64
 	FirstCRC   int64 // of the first batch, 0 without one; Unknown unless the segment is closed
 	TxnCRC     int64 // of the transaction index, or Unknown
+	Gaps       Gaps
 }
 
 // identity is the part of a Summary that describes the log file.
@@ -32,6 +33,7 @@ func TxnCRC(index []byte) int64 {
 // Expect sets the summary that the files of a segment from Existing must match. Call it before the segment's first use. The
 // segment must have an owner.
 func (seg *Segment) Expect(s Summary) {
+	seg.setGaps(s.Gaps)
 	if s.FirstCRC != Unknown {
 		seg.identity.Store(&identity{s.Size, s.FirstCRC})
 	}
@@ -42,7 +44,7 @@ func (seg *Segment) Expect(s Summary) {
 
 // Summary returns the summary of the view. For a closed segment without one, the first call reads the log file.
 func (v View) Summary() Summary {
-	s := Summary{Base: v.base, Size: v.Size, FirstCRC: Unknown, TxnCRC: Unknown}
+	s := Summary{Base: v.base, Size: v.Size, FirstCRC: Unknown, TxnCRC: Unknown, Gaps: v.Gaps()}
 	if !v.active && v.identity.Load() == nil && len(v.Ranges()) == 0 {
 		if crc, err := v.readFirstCRC(); err == nil { // otherwise the next call tries again
 			v.identified.Store(true)
@@ -97,7 +99,15 @@ func (v View) acquire() (vfs.File, error) {
 		}
 		v.identified.Store(true)
 	}
-	return v.Segment.acquire()
+	f, err := v.Segment.acquire()
+	if err != nil {
+		return nil, err
+	}
+	if err := v.checkGapsOnce(f); err != nil {
+		v.release()
+		return nil, err
+	}
+	return f, nil
 }
 
 // exchanged reports whether a file that has been inspected differs from its summary in a way that its corrupt ranges do not explain.

@@ -30,6 +30,9 @@ func (v View) Truncate(offset, jitter int64) (_ Truncation, err error) {
 		return Truncation{}, err
 	}
 	defer seg.release()
+	if err := v.checkGaps(f); err != nil {
+		return Truncation{}, err
+	}
 	if err := v.loadIndex(f); err != nil {
 		return Truncation{}, err
 	}
@@ -41,6 +44,7 @@ func (v View) Truncate(offset, jitter int64) (_ Truncation, err error) {
 	b := newIndexBuilder(seg.base, math.MaxInt32)
 	// The largest timestamp may be anywhere before the new end, so read the headers from the start of the file.
 	var failed error
+	var gaps Gaps
 	if left.tail.Size, err = v.intactFrom(offset-1).headers(f, 0, v.ordered(&failed, func(h record.Batch, at int64) bool {
 		if h.LastOffset() >= offset {
 			return false
@@ -49,6 +53,7 @@ func (v View) Truncate(offset, jitter int64) (_ Truncation, err error) {
 			left.firstTime = h.MaxTimestamp()
 		}
 		b.add(h, at)
+		gaps.add(left.tail.End, h.BaseOffset(), h.NextOffset())
 		left.tail.End = h.NextOffset()
 		return true
 	})); err != nil || failed != nil {
@@ -60,6 +65,11 @@ func (v View) Truncate(offset, jitter int64) (_ Truncation, err error) {
 		kept.wasCorrupt = len(kept.ranges) > 0
 		left.findings.Store(&kept)
 		left.tail.End = left.endWithRanges(left.tail.End, left.tail.Size)
+	}
+	if len(left.Ranges()) == 0 {
+		left.setGaps(gaps)
+	} else if gaps = seg.Gaps(); gaps.End <= left.tail.End { // the walk has taken the ranges for gaps
+		left.setGaps(gaps)
 	}
 	left.tail.MaxTimestamp, left.tail.MaxOffset = b.maxTimestamp, b.maxOffset
 	if left.tail.Size > 0 {

@@ -18,6 +18,7 @@ type Writer struct {
 	f     vfs.File
 	index *indexBuilder
 	first int64 // timestamp of the first batch
+	gaps  Gaps
 }
 
 const writerStep = 1 << 20 // bytes between hints to the operating system to write them to the disk
@@ -45,6 +46,8 @@ func (w *Writer) Write(batches []byte) error {
 			w.first = b.MaxTimestamp()
 		}
 		w.index.add(b, pos)
+		w.gaps.add(w.seg.tail.End, b.BaseOffset(), b.NextOffset())
+		w.seg.tail.End = b.NextOffset()
 		pos += int64(len(e))
 	}
 	from := w.seg.tail.Size
@@ -94,6 +97,10 @@ func (w *Writer) Finish(end int64, aborted []AbortedTxn, written time.Time) (*Se
 	x.written, x.writtenTimes = len(x.offsets), len(x.times)
 	seg.idx = x // until the files have their final names
 	seg.txns = txnIndex{aborted: aborted, written: len(aborted)}
+	if seg.tail.Size > 0 {
+		w.gaps.add(seg.tail.End, end, end)
+	}
+	seg.setGaps(w.gaps)
 	seg.tail.End, seg.tail.MaxTimestamp, seg.tail.MaxOffset = end, w.index.maxTimestamp, w.index.maxOffset
 	seg.firstTime = w.first
 	return seg, nil
