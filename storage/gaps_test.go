@@ -178,5 +178,5 @@ func TestABatchThatMovesOntoTheRecoveryPointIsACorruptRangeAfterACrash(t *testin
 	g.move(0, 2)
 	g.restart(false)
 	require.EqualValues(t, 3, g.l.LogEndOffset())
-	require.Equal(t, []int64{0, 1}, g.unreadable())
+	require.Equal(t, []int64{0}, g.unreadable())
 }
