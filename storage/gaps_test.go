@@ -124,7 +124,7 @@ func TestTheCleanerDoesNotCopyABatchThatHasMoved(t *testing.T) {
 	require.Equal(t, []int64{9}, g.unreadable())
 }
 
-func TestGapsStayProtectedAfterTheSegmentChanges(t *testing.T) {
+func TestGapsAreStillCheckedAfterTheSegmentChanges(t *testing.T) {
 	for name, change := range map[string]func(*gappy){
 		"compaction": func(g *gappy) { require.True(t, g.store.CleanOne(t.Context(), DefaultCleanerConfig())) },
 		"truncation": func(g *gappy) { require.NoError(t, g.l.TruncateTo(20)); g.batches = g.batches[:4] },
