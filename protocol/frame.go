@@ -17,7 +17,7 @@ func AppendRequest(dst []byte, clientID string, correlationID int32, req kmsg.Re
 	}
 	mark := len(dst)
 	dst = appendRequestHeader(append(dst, 0, 0, 0, 0), h, version)
-	return setLength(req.AppendTo(dst), mark)
+	return setLength(appendBody(dst, req), mark)
 }
 
 // AppendResponse writes a whole response frame, beginning with its length, in the version of resp: header 1 for
@@ -31,7 +31,7 @@ func AppendResponse(dst []byte, correlationID int32, resp kmsg.Response) []byte 
 	if r, ok := resp.(*kmsg.InitProducerIDResponse); ok && r.Version == 6 {
 		return setLength(appendInitProducerIDResponseV6(dst, r), mark)
 	}
-	return setLength(resp.AppendTo(dst), mark)
+	return setLength(appendBody(dst, resp), mark)
 }
 
 // setLength stores, in the 4 bytes at dst[mark:], the number of bytes that follow them.
