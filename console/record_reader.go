@@ -183,34 +183,33 @@ func (r *recordReader) records(stored record.Stored, from, to int64, limit int, 
 		return []entry{{Offset: from, Corruption: err.Error()}}, stored.Header().NextOffset()
 	}
 	next = b.NextOffset()
-	var reader record.Reader
-	defer reader.Close()
-	reader.Reset(b, r.codecs, 0)
-	var found []record.Record // their bytes are valid until the reader is closed
-	n := 0
-	for reader.Next() {
-		one := reader.Record()
-		if one.Offset < from || one.Offset >= to {
-			continue
+	err = b.Scan(r.codecs, "console", func(reader *record.Reader) {
+		var found []record.Record // their bytes are valid only in this function
+		n := 0
+		for reader.Next() {
+			one := reader.Record()
+			if one.Offset < from || one.Offset >= to {
+				continue
+			}
+			if n >= limit && !newest {
+				next = one.Offset
+				break
+			}
+			if n < limit {
+				found = append(found, *one)
+			} else {
+				found[n%limit] = *one
+			}
+			n++
 		}
-		if n >= limit && !newest {
-			next = one.Offset
-			break
+		if n > limit {
+			found = slices.Concat(found[n%limit:], found[:n%limit])
 		}
-		if n < limit {
-			found = append(found, *one)
-		} else {
-			found[n%limit] = *one
+		for i := range found {
+			list = append(list, r.entry(b, &found[i]))
 		}
-		n++
-	}
-	if n > limit {
-		found = slices.Concat(found[n%limit:], found[:n%limit])
-	}
-	for i := range found {
-		list = append(list, r.entry(b, &found[i]))
-	}
-	if err := reader.Err(); err != nil {
+	})
+	if err != nil {
 		list = append(list, entry{Offset: min(max(b.BaseOffset(), from), to-1), Corruption: err.Error()})
 	} else if !stored.VerifyCRC() {
 		list = append(list, entry{Offset: min(max(b.BaseOffset(), from), to-1), Corruption: "its checksum does not match"})

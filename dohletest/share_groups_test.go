@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -447,6 +448,32 @@ func TestADeadLetterAboutADeletedTopicDoesNotReplaceANewOne(t *testing.T) {
 			require.NoError(t, err)
 		}
 		require.Equal(t, []string{"0 old", "0 new"}, deadLetters(t, c))
+	})
+}
+
+// With this memory limit, requests have one slot for batches above 4 MiB. The search needs the letter and its original.
+func TestALargeDeadLetterIsFoundWithLittleMemory(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1000 << 20))
+	bubble(t, func(t *testing.T, n *dohletest.Network) {
+		c := dohletest.StartCluster(t, 1, dohletest.Net(n), jobs, deadLetterTopic)
+		id := shareJobs(t, c.Broker(1), 0, withDeadLetters...)
+		letter := &kgo.Record{Topic: "dlq.jobs", Value: make([]byte, 5<<20)}
+		for _, h := range [][2]string{{"topic", "jobs"}, {"partition", "0"}, {"offset", "0"}, {"group", "workers"}} {
+			letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: "__dlq.errors." + h[0], Value: []byte(h[1])})
+		}
+		producer := client(t, c, kgo.ProducerBatchMaxBytes(6<<20), kgo.ProducerBatchCompression(kgo.SnappyCompression()))
+		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs", Value: letter.Value}, letter).FirstErr())
+		producer.Close()
+		w := newWorker(t, c, 1, id, "a")
+		require.Equal(t, "0-0#1", w.fetch())
+		heal := dohletest.Intercept(c.Broker(1), func(*kmsg.ProduceRequest) dohletest.Reaction { return dohletest.Drop() })
+		require.NoError(t, w.acknowledge(inflight.Reject, 0, 0))
+		c.Stop(1)
+		heal()
+		c.Restart(1)
+		require.Empty(t, newWorker(t, c, 1, id, "a").fetch())
+		c.Broker(1).WaitShareGroupCaughtUp("workers", "jobs")
+		require.Equal(t, 1, len(deadLetters(t, c)))
 	})
 }
 

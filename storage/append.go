@@ -21,7 +21,7 @@ var ErrUnexpectedOffset = errors.New("unexpected offset")
 // AppendOptions are the options of AppendAsLeader.
 type AppendOptions struct {
 	Origin             record.Origin
-	Principal          string         // charged for a producer that is new to the log; if empty, no limit applies
+	Principal          string         // charged for decompression, and for a producer that is new to the log; if empty, no limit applies to the latter
 	ProduceVersion     int16          // version of the Produce request; 0 skips the version checks
 	Verify             bool           // a batch that begins a transaction needs a valid Guard (KIP-890)
 	Guard              producer.Guard // from VerifyTransaction
@@ -82,7 +82,7 @@ func (l *Log) validate(records []byte, cfg *LogConfig, a AppendOptions, info *Ap
 	rules := record.Rules{
 		Origin: a.Origin, Compacted: cfg.Compact, TimestampType: cfg.TimestampType,
 		BeforeMaxMs: cfg.TimestampBefore, AfterMaxMs: cfg.TimestampAfter, NowMs: l.nowMs(), ProduceVersion: a.ProduceVersion,
-		Target: cfg.Compression, MaxDecompressed: cfg.MaxDecompressed, Partition: l.home().Partition,
+		Target: cfg.Compression, MaxDecompressed: cfg.MaxDecompressed, Partition: l.home().Partition, Principal: a.Principal,
 	}
 	var fresh []byte // set once a batch had to be re-encoded: then all batches are copied to it
 	for rest := records; len(rest) > 0; {

@@ -153,9 +153,9 @@ func (t *deadLetterTopic) produce(ctx context.Context, batch record.Batch) error
 	return errIncomplete
 }
 
-// lastBatch searches the topic backwards for the last batch in which pick matches a record, and returns the values that pick
-// returned for that batch. It waits until the leader's whole log is committed.
-func (t *deadLetterTopic) lastBatch(ctx context.Context, pick func(*record.Record) (int64, bool)) (last []int64, _ error) {
+// lastBatch searches the topic backwards for the last batch for which pick returns values, and returns those.
+// It waits until the leader's whole log is committed.
+func (t *deadLetterTopic) lastBatch(ctx context.Context, pick func(record.Batch) []int64) (last []int64, _ error) {
 	start, err := t.offset(ctx, replica.TimestampEarliest)
 	if err != nil {
 		return nil, err
@@ -164,8 +164,6 @@ func (t *deadLetterTopic) lastBatch(ctx context.Context, pick func(*record.Recor
 	if err != nil {
 		return nil, err
 	}
-	var reader record.Reader
-	defer reader.Close()
 	for step, searched := int64(16), 0; last == nil && end > start && searched < maxSearchBytes; step *= 2 {
 		from := max(start, end-step)
 		for next := from; next < end; {
@@ -181,12 +179,8 @@ func (t *deadLetterTopic) lastBatch(ctx context.Context, pick func(*record.Recor
 				} else if err != nil {
 					break
 				}
-				var picked []int64
-				for reader.Reset(batch, t.m.o.Codecs, 0); reader.Next(); {
-					if value, ok := pick(reader.Record()); ok {
-						picked = append(picked, value)
-						last = picked
-					}
+				if picked := pick(batch); len(picked) > 0 {
+					last = picked
 				}
 				next = batch.NextOffset()
 			}

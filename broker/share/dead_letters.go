@@ -1,7 +1,7 @@
 package share
 
 import (
-	"bytes"
+	"crypto/sha256"
 	"errors"
 	"slices"
 	"strconv"
@@ -26,7 +26,7 @@ const deadLetterLease = time.Second
 // Limits on the memory for dead letters, however many share partitions have some to write.
 const (
 	maxDeadLetterBatches = 32 // dead-letter batches being built or in flight
-	maxOriginals         = 2  // source batches being read and decompressed
+	maxOriginals         = 2  // batches being read and decompressed: original records, or letters that are searched
 )
 
 // Headers of a dead letter. The first four identify the original record.
@@ -215,9 +215,52 @@ func (p *partition) headers(f inflight.Failed) []record.Header {
 	}
 }
 
+// offsetsIn returns the offsets of the original records whose dead letters are in batch. A letter whose key or value differs from the
+// record at its offset belongs to a deleted topic of the same name. It holds one decompressed batch at a time.
+func (p *deadLetterWriter) offsetsIn(batch record.Batch) (offsets []int64) {
+	defer p.from.close()
+	for _, l := range p.lettersIn(batch) {
+		r, _, _ := p.from.at(l.offset) // empty after an error
+		if original := digestOf(&r); original == l.content || original == (digest{}) || l.content == (digest{}) {
+			offsets = append(offsets, l.offset)
+		}
+	}
+	return offsets
+}
+
+// letter is what identifies the original record of a dead letter.
+type letter struct {
+	offset  int64
+	content digest
+}
+
+// digest identifies the key and value of a record. It is zero if both are empty.
+type digest struct{ key, value [sha256.Size]byte }
+
+func digestOf(r *record.Record) digest {
+	if len(r.Key)+len(r.Value) == 0 {
+		return digest{}
+	}
+	return digest{sha256.Sum256(r.Key), sha256.Sum256(r.Value)}
+}
+
+// lettersIn returns the dead letters of this share partition in batch. p.from must be closed.
+func (p *deadLetterWriter) lettersIn(batch record.Batch) (letters []letter) {
+	p.m.originalSlots <- struct{}{}
+	defer func() { <-p.m.originalSlots }()
+	var reader record.Reader
+	defer reader.Close()
+	for reader.Reset(batch, p.m.o.Codecs, 0); reader.Next(); {
+		if offset, ok := p.offsetIn(reader.Record()); ok {
+			letters = append(letters, letter{offset, digestOf(reader.Record())})
+		}
+	}
+	return letters
+}
+
 // offsetIn returns the original record's offset from a dead letter; ok is false if the letter does not belong to this share
-// partition. A letter whose key or value differs from the record at that offset belongs to a deleted topic of the same name.
-func (p *deadLetterWriter) offsetIn(letter *record.Record) (offset int64, ok bool) {
+// partition.
+func (p *partition) offsetIn(letter *record.Record) (offset int64, ok bool) {
 	own := map[string]string{headerTopic: p.name, headerPartition: strconv.Itoa(int(p.index)), headerGroup: p.group.id}
 	for name, value := range letter.AllHeaders() {
 		if string(name) == headerOffset {
@@ -227,19 +270,13 @@ func (p *deadLetterWriter) offsetIn(letter *record.Record) (offset int64, ok boo
 			delete(own, string(name))
 		}
 	}
-	if !ok || len(own) > 0 {
-		return 0, false
-	}
-	r, _, _ := p.from.at(offset) // empty after an error
-	known := len(r.Key)+len(r.Value) > 0 && len(letter.Key)+len(letter.Value) > 0
-	return offset, !known || bytes.Equal(r.Key, letter.Key) && bytes.Equal(r.Value, letter.Value)
+	return offset, ok && len(own) == 0
 }
 
 // findDeadLetters returns the records in due that are covered by the last batch of dead letters written for this share
 // partition. Earlier batches don't matter: their records were stored as Archived before the next batch was written.
 func (p *deadLetterWriter) findDeadLetters(in *deadLetterTopic, due []inflight.Failed) (found []inflight.Failed, err error) {
-	defer p.from.close()
-	offsets, err := in.lastBatch(p.ctx, p.offsetIn)
+	offsets, err := in.lastBatch(p.ctx, p.offsetsIn)
 	slices.Sort(offsets)
 	for _, offset := range slices.Compact(offsets) {
 		for len(due) > 0 && due[0].Last < offset {

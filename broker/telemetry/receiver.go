@@ -94,12 +94,8 @@ func (r *Receiver) Push(c Client, req *kmsg.PushTelemetryRequest) error {
 	var pushed push
 	if codec := compress.Codec(req.CompressionType); codec == compress.None {
 		pushed, err = decode(req.Metrics, in.Metrics)
-	} else {
-		var text *compress.Scratch
-		if text, err = r.codecs.Borrow(codec, req.Metrics, r.maxPush); err == nil {
-			pushed, err = decode(text.Bytes(), in.Metrics)
-			text.Release()
-		}
+	} else if r.codecs.Use(c.Principal, codec, req.Metrics, r.maxPush, func(text []byte) { pushed, err = decode(text, in.Metrics) }) != nil {
+		return kerr.InvalidRecord
 	}
 	if err != nil {
 		return kerr.InvalidRecord

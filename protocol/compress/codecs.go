@@ -35,19 +35,18 @@ type Codecs struct {
 	zstdMax sync.Pool             // *zstd.Decoder whose limit is set for each use
 	zstdW   [zstdLevels]sync.Pool // *zstd.Encoder by speed
 	scratch sync.Pool             // *Scratch
-	large   chan struct{}
 
-	small       chan struct{} // slots of BorrowQueued; nil without a memory limit
-	maxProduced int
+	small, large *slots // of Use; small is nil without a memory limit
+	maxProduced  int
 }
 
 // NewCodecs makes an empty set of pools. Its limits follow the memory limit that the process has at this time.
 func NewCodecs() *Codecs { return newCodecs(debug.SetMemoryLimit(-1)) }
 
 func newCodecs(memory int64) *Codecs {
-	cs := &Codecs{large: make(chan struct{}, largeAtOnce(memory)), maxProduced: DefaultMax}
+	cs := &Codecs{large: newSlots(largeAtOnce(memory)), maxProduced: DefaultMax}
 	if memory <= 1<<50 {
-		cs.small = make(chan struct{}, max(4, memory/16/smallMax))
+		cs.small = newSlots(int(max(4, memory/16/smallMax)))
 		// Recompression needs the batch three times, which makes a quarter of the memory.
 		cs.maxProduced = 1 << (bits.Len64(uint64(min(max(memory/12, smallMax), DefaultMax))) - 1)
 	}
@@ -116,70 +115,81 @@ func (cs *Codecs) Compress(dst []byte, c Codec, level int, src []byte) ([]byte, 
 
 // Scratch is decompressed data in a pooled buffer.
 type Scratch struct {
-	cs   *Codecs
-	buf  []byte
-	slot chan struct{} // Codecs.small or Codecs.large, if it holds a slot of one
+	cs  *Codecs
+	buf []byte
 }
 
-// Borrow decompresses src into a pooled buffer; Release returns it to the pool. Errors are those of Decompress. Only
-// one output above 4 MiB per core exists at a time, others wait, so that many connections with decompression bombs need
-// no more memory than a few. A goroutine must not borrow a second buffer before it has released the first, and must
-// release it soon.
+// Borrow decompresses src into a pooled buffer; Release returns it to the pool. Errors are those of Decompress. It takes no slot and never
+// waits, so the caller may keep the buffer while it blocks or decompresses something else. It is for a fixed number of goroutines, such as
+// the threads of the cleaner.
 func (cs *Codecs) Borrow(c Codec, src []byte, max int) (*Scratch, error) {
-	return cs.borrow(nil, c, src, max)
+	s, large, err := cs.decompressSmall(c, src, max)
+	if large {
+		return cs.decompressLarge(c, src, max)
+	}
+	return s, err
 }
 
-// BorrowQueued is Borrow for work that any number of requests can start at once. With a memory limit, outputs of up to
-// 4 MiB wait for a slot too. The caller must not block before Release.
-func (cs *Codecs) BorrowQueued(c Codec, src []byte, max int) (*Scratch, error) {
-	return cs.borrow(cs.small, c, src, max)
+// Use is Borrow for work that any number of requests can start at once. It waits for a slot, in the principal's share, and calls use with
+// the decompressed data, which is valid only during the call. So many connections with decompression bombs need no more memory than a few.
+//
+// This is the only way to hold a slot. use must only compute: it must not block or call Use.
+func (cs *Codecs) Use(principal string, c Codec, src []byte, max int, use func(data []byte)) error {
+	held := cs.small
+	held.take(principal)
+	defer func() { held.release(principal) }()
+	s, large, err := cs.decompressSmall(c, src, max)
+	if large {
+		held.release(principal) // it holds neither a buffer nor a slot while it waits
+		held = cs.large
+		held.take(principal)
+		s, err = cs.decompressLarge(c, src, max)
+	}
+	if err != nil {
+		return err
+	}
+	defer s.Release()
+	use(s.buf)
+	return nil
 }
 
-func (cs *Codecs) borrow(slot chan struct{}, c Codec, src []byte, max int) (*Scratch, error) {
+// decompressSmall decompresses up to smallMax bytes into a pooled buffer. large reports that the data has more, and that max allows more.
+func (cs *Codecs) decompressSmall(c Codec, src []byte, max int) (s *Scratch, large bool, err error) {
 	if max <= 0 {
 		max = DefaultMax
 	}
-	s := cs.take(slot)
-	var err error
-	s.buf, err = cs.Decompress(s.buf, c, src, min(max, smallMax))
-	if err != nil && max > smallMax && errors.Is(err, ErrTooLarge) {
-		s.Release() // it holds neither a buffer nor a slot while it waits
-		s = cs.take(cs.large)
-		s.buf, err = cs.decompressLarge(c, src, max)
-	}
-	if err != nil {
-		s.Release()
-		return nil, err
-	}
-	return s, nil
-}
-
-// take waits for a slot, unless slot is nil, and returns an empty buffer.
-func (cs *Codecs) take(slot chan struct{}) *Scratch {
-	if slot != nil {
-		slot <- struct{}{}
-	}
-	s, _ := cs.scratch.Get().(*Scratch)
-	if s == nil {
+	if s, _ = cs.scratch.Get().(*Scratch); s == nil {
 		s = &Scratch{cs: cs}
 	}
-	s.slot = slot
-	return s
+	if s.buf, err = cs.Decompress(s.buf, c, src, min(max, smallMax)); err != nil {
+		s.Release()
+		return nil, max > smallMax && errors.Is(err, ErrTooLarge), err
+	}
+	return s, false, nil
 }
 
 // decompressLarge decompresses more than smallMax bytes. With a memory limit it starts again in a buffer of twice the
 // size until the data fits, because a growing buffer and its copies take three times the size of the data.
-func (cs *Codecs) decompressLarge(c Codec, src []byte, max int) ([]byte, error) {
-	if cs.small == nil {
-		return cs.Decompress(nil, c, src, max)
+func (cs *Codecs) decompressLarge(c Codec, src []byte, max int) (*Scratch, error) {
+	if max <= 0 {
+		max = DefaultMax
 	}
 	for size := smallMax; ; {
-		if size += min(size, max-size); size > cs.maxProduced {
-			runtime.GC() // frees the previous buffer; only data that this node would not have accepted gets here
+		var dst []byte
+		if cs.small == nil {
+			size = max
+		} else {
+			if size += min(size, max-size); size > cs.maxProduced {
+				runtime.GC() // frees the previous buffer; only data that this node would not have accepted gets here
+			}
+			dst = make([]byte, 0, size+smallMax) // a decoder may exceed size by one block
 		}
-		out, err := cs.Decompress(make([]byte, 0, size+smallMax), c, src, size) // a decoder may exceed size by one block
+		out, err := cs.Decompress(dst, c, src, size)
+		if err == nil {
+			return &Scratch{cs: cs, buf: out}, nil
+		}
 		if size == max || !errors.Is(err, ErrTooLarge) {
-			return out, err
+			return nil, err
 		}
 	}
 }
@@ -189,15 +199,11 @@ func (s *Scratch) Bytes() []byte { return s.buf }
 
 // Release returns the buffer to the pool. Call it once.
 func (s *Scratch) Release() {
-	slot := s.slot
 	s.buf = s.buf[:0]
 	if cap(s.buf) > 2*smallMax { // a growing buffer may exceed smallMax
 		s.buf = nil
 	}
 	s.cs.scratch.Put(s)
-	if slot != nil {
-		<-slot
-	}
 }
 
 func errUnknown(c Codec) error {

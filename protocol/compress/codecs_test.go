@@ -228,7 +228,7 @@ func TestWrongSizesInHeadersAllocateLittle(t *testing.T) {
 	}
 }
 
-func TestBorrowIsSafeForConcurrentUse(t *testing.T) {
+func TestBorrowAndUseAreSafeForConcurrentUse(t *testing.T) {
 	cs := NewCodecs()
 	small, _ := cs.Compress(nil, Zstd, 0, plain(10_000))
 	big := bomb(t, LZ4, 9<<20)
@@ -244,19 +244,19 @@ func TestBorrowIsSafeForConcurrentUse(t *testing.T) {
 					return
 				}
 				s.Release()
-				if s, err = cs.Borrow(LZ4, big, 0); err != nil || len(s.Bytes()) != 9<<20 {
+				size := 0
+				if err = cs.Use("a", LZ4, big, 0, func(data []byte) { size = len(data) }); err != nil || size != 9<<20 {
 					t.Error("big", err)
 					return
 				}
-				s.Release()
-				if _, err = cs.Borrow(Gzip, huge, 10<<20); err != ErrTooLarge {
+				if err = cs.Use("b", Gzip, huge, 10<<20, nil); err != ErrTooLarge {
 					t.Error("huge", err)
 				}
 			}
 		})
 	}
 	wg.Wait()
-	require.Empty(t, cs.large)
+	require.Empty(t, cs.large.held)
 }
 
 func TestNames(t *testing.T) {
@@ -296,7 +296,7 @@ func TestReusedCodersDoNotAllocate(t *testing.T) {
 
 func TestLargeOutputsFitIntoTheMemoryLimit(t *testing.T) {
 	for limit, most := range map[int64]int{100 << 20: 1, 450 << 20: 1, 1 << 30: min(2, runtime.GOMAXPROCS(0)), math.MaxInt64: runtime.GOMAXPROCS(0)} {
-		require.Equal(t, most, cap(newCodecs(limit).large), "%d MB", limit>>20)
+		require.Equal(t, most, newCodecs(limit).large.total, "%d MB", limit>>20)
 	}
 }
 
@@ -311,35 +311,60 @@ func TestStoredDataAboveMaxProducedIsRead(t *testing.T) {
 	cs, want := newCodecs(32<<20), make([]byte, 9<<20)
 	for _, c := range all[1:] {
 		src := bomb(t, c, len(want))
-		_, err := cs.BorrowQueued(c, src, cs.MaxProduced())
-		require.ErrorIs(t, err, ErrTooLarge, "%v", c)
-		s, err := cs.BorrowQueued(c, src, 0)
-		require.NoError(t, err, "%v", c)
-		require.True(t, bytes.Equal(want, s.Bytes()), "%v", c)
-		require.Empty(t, cs.small, "a large output does not delay small ones")
-		s.Release()
-		require.Empty(t, cs.large)
+		require.ErrorIs(t, cs.Use("", c, src, cs.MaxProduced(), nil), ErrTooLarge, "%v", c)
+		require.NoError(t, cs.Use("", c, src, 0, func(data []byte) {
+			require.True(t, bytes.Equal(want, data), "%v", c)
+			require.Empty(t, cs.small.held, "a large output does not delay small ones")
+		}), "%v", c)
+		require.Empty(t, cs.large.held)
 	}
 }
 
-func TestQueuedBorrowsWaitForASlot(t *testing.T) {
+func TestBorrowedBuffersBlockNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cs, src := newCodecs(230<<20), bomb(t, Snappy, 100)
-		borrowed := make(chan *Scratch, 5)
-		for range 5 {
-			go func() {
-				s, _ := cs.BorrowQueued(Snappy, src, 0)
-				borrowed <- s
-			}()
+		cs, src := newCodecs(230<<20), bomb(t, Snappy, smallMax+1)
+		for range 2 {
+			s, err := cs.Borrow(Snappy, src, 0)
+			require.NoError(t, err)
+			defer s.Release()
+		}
+		require.NoError(t, cs.Use("", Snappy, src, 0, func([]byte) {}))
+	})
+}
+
+// users starts n calls of Use for each principal in turn. Each reports its principal once it has a slot, and holds it until it
+// receives from end.
+func users(cs *Codecs, src []byte, n int, started chan<- string, end <-chan struct{}, principals ...string) {
+	for _, principal := range principals {
+		for range n {
+			go cs.Use(principal, Snappy, src, 0, func([]byte) { started <- principal; <-end })
 		}
 		synctest.Wait()
-		require.Len(t, borrowed, 4)
-		s, err := cs.Borrow(Snappy, src, 0) // does not wait
-		require.NoError(t, err)
-		s.Release()
-		for range 5 {
-			(<-borrowed).Release()
+	}
+}
+
+func TestOnePrincipalLeavesASlotForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cs, started, end := newCodecs(230<<20), make(chan string, 30), make(chan struct{})
+		users(cs, bomb(t, Snappy, 100), 10, started, end, "eve", "alice", "bob")
+		require.Len(t, started, 4)
+		require.Equal(t, map[string]int{"eve": 3, "alice": 1}, cs.small.held)
+		close(end)
+		synctest.Wait()
+		require.Len(t, started, 30)
+		require.Empty(t, cs.small.held)
+	})
+}
+
+func TestPrincipalsTakeTurnsWithTheOnlyLargeSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cs, started, end := newCodecs(230<<20), make(chan string), make(chan struct{})
+		users(cs, bomb(t, Snappy, smallMax+1), 3, started, end, "eve", "alice", "bob")
+		var order []string
+		for range 9 {
+			order = append(order, <-started)
+			end <- struct{}{}
 		}
-		require.Empty(t, cs.small)
+		require.Equal(t, strings.Fields("eve eve alice bob eve alice bob alice bob"), order)
 	})
 }

@@ -8,8 +8,9 @@
 // Everything runs in the caller's goroutine.
 //
 // Input may be hostile. The size of the decompressed data is limited (DefaultMax unless the caller sets a lower limit),
-// buffers grow with the decompressed bytes and not with an impossible size in a header, and only one large output per
-// core exists at a time. Corrupt data returns kerr.CorruptMessage, wrapped; exceeding the limit returns ErrTooLarge.
+// buffers grow with the decompressed bytes and not with an impossible size in a header, and requests (Codecs.Use) have only one
+// large output per core at a time, with a share for each principal.
+// Corrupt data returns kerr.CorruptMessage, wrapped; exceeding the limit returns ErrTooLarge.
 //
 // The process's memory limit lowers the number of outputs at a time, and the size that clients may produce
 // (Codecs.MaxProduced). It never makes stored data unreadable: that is decompressed up to DefaultMax on every node.

@@ -162,12 +162,12 @@ func (s Stored) Batch(c *compress.Codecs) (Batch, error) {
 	case codec == compress.LZ4 && s[offMagic] == 0:
 		codec = compress.LZ4Magic0
 	}
-	inside, err := c.Borrow(codec, value, 0)
-	if err != nil {
+	var b Batch
+	var invalid error
+	if err := c.Use("", codec, value, 0, func(inside []byte) { b, invalid = s.unfold(o, inside) }); err != nil {
 		return nil, err
 	}
-	defer inside.Release()
-	return s.unfold(o, inside.Bytes())
+	return b, invalid
 }
 
 // unfold makes a batch from the messages inside the compressed message s.

@@ -33,27 +33,32 @@ type Reader struct {
 
 // Reset starts reading the batch b, as returned by Next. maxDecompressed limits the decompressed payload in bytes; <= 0
 // is compress.DefaultMax. c may be nil when b is not compressed. If there is an error, Next returns false and Err
-// returns it.
+// returns it. It never waits: see compress.Codecs.Borrow. Requests use Batch.Scan instead.
 func (r *Reader) Reset(b Batch, c *compress.Codecs, maxDecompressed int) {
-	r.reset(b, c, maxDecompressed, (*compress.Codecs).Borrow)
-}
-
-// ResetQueued is Reset with compress.Codecs.BorrowQueued: the caller must not block before Close.
-func (r *Reader) ResetQueued(b Batch, c *compress.Codecs) {
-	r.reset(b, c, 0, (*compress.Codecs).BorrowQueued)
-}
-
-type borrowFunc func(*compress.Codecs, compress.Codec, []byte, int) (*compress.Scratch, error)
-
-func (r *Reader) reset(b Batch, c *compress.Codecs, maxDecompressed int, borrow borrowFunc) {
 	r.Close()
-	r.start(b)
-	if r.err != nil || r.count == 0 || b.Codec() == compress.None {
+	if r.start(b); !r.compressed(b) {
 		return
 	}
-	if r.scratch, r.err = borrow(c, b.Codec(), b.Payload(), maxDecompressed); r.err == nil {
+	if r.scratch, r.err = c.Borrow(b.Codec(), b.Payload(), maxDecompressed); r.err == nil {
 		r.payload = r.scratch.Bytes()
 	}
+}
+
+// Scan calls read with a Reader of the batch, valid during the call, unless decompression fails. It returns that error, or the Reader's.
+// A compressed batch waits for a slot in the principal's share, so read must only compute: see compress.Codecs.Use.
+func (b Batch) Scan(c *compress.Codecs, principal string, read func(*Reader)) error {
+	var r Reader
+	if r.start(b); !r.compressed(b) {
+		read(&r)
+	} else if err := c.Use(principal, b.Codec(), b.Payload(), 0, func(data []byte) { r.payload = data; read(&r) }); err != nil {
+		return err
+	}
+	return r.err
+}
+
+// compressed reports whether b, which r has started, has records to decompress.
+func (r *Reader) compressed(b Batch) bool {
+	return r.err == nil && r.count > 0 && b.Codec() != compress.None
 }
 
 func (r *Reader) start(b Batch) {
@@ -127,7 +132,7 @@ func (b Batch) Records(c *compress.Codecs, maxDecompressed int) iter.Seq2[Record
 		var r Reader
 		r.start(b)
 		switch {
-		case r.err != nil || r.count == 0 || b.Codec() == compress.None:
+		case !r.compressed(b):
 		case c == nil:
 			r.err = reject(kerr.InvalidRecord, "Found a batch compressed with %s where none may be compressed", b.Codec())
 		default:

@@ -32,6 +32,7 @@ type Rules struct {
 	Target          Target        // compression.type
 	MaxDecompressed int           // max.decompressed.message.bytes, of one record in a compressed batch; <= 0: no limit
 	Partition       string        // "topic-3", for error texts
+	Principal       string        // whose share of the decompression slots is used; empty: the node's own
 }
 
 // Info is the result of Validate.
@@ -81,12 +82,11 @@ func Reencode(dst []byte, b Batch, rules Rules, c *compress.Codecs) (Batch, erro
 		ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence(),
 		Transactional: b.IsTransactional(), DeleteHorizon: NoTimestamp,
 	})
-	var r Reader
-	defer r.Close()
-	for r.ResetQueued(b, c); r.Next(); {
-		w.Copy(r.Record())
-	}
-	if err := r.Err(); err != nil {
+	if err := b.Scan(c, rules.Principal, func(r *Reader) {
+		for r.Next() {
+			w.Copy(r.Record())
+		}
+	}); err != nil {
 		return nil, decompressionError(err, compress.DefaultMax)
 	}
 	at := len(dst)

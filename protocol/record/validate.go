@@ -79,20 +79,19 @@ func Validate(b Batch, rules Rules, c *compress.Codecs) (Info, error) {
 	if err := checkHeader(b, &rules); err != nil {
 		return Info{}, err
 	}
-	payload := b.Payload()
-	if b.Codec() != compress.None && b.Count() > 0 {
-		limit := compress.DefaultMax
-		if rules.Origin == Client {
-			limit = c.MaxProduced()
-		}
-		scratch, err := c.BorrowQueued(b.Codec(), payload, limit)
-		if err != nil {
-			return Info{}, decompressionError(err, limit)
-		}
-		defer scratch.Release()
-		payload = scratch.Bytes()
+	if b.Codec() == compress.None || b.Count() <= 0 {
+		return walk(b, b.Payload(), &rules)
 	}
-	return walk(b, payload, &rules)
+	limit := compress.DefaultMax
+	if rules.Origin == Client {
+		limit = c.MaxProduced()
+	}
+	var info Info
+	var invalid error
+	if err := c.Use(rules.Principal, b.Codec(), b.Payload(), limit, func(data []byte) { info, invalid = walk(b, data, &rules) }); err != nil {
+		return Info{}, decompressionError(err, limit)
+	}
+	return info, invalid
 }
 
 // checkHeader compares the header's fields with each other.

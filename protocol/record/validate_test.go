@@ -207,9 +207,8 @@ func TestMemoryLimitRejectsLargeBatchesOnlyFromClients(t *testing.T) {
 		_, err = Validate(b, Rules{Origin: origin}, cs)
 		require.NoError(t, err)
 	}
-	var r Reader
-	defer r.Close()
-	r.ResetQueued(b, cs)
-	require.True(t, r.Next())
-	require.Len(t, r.Record().Value, cs.MaxProduced())
+	require.NoError(t, b.Scan(cs, "", func(r *Reader) {
+		require.True(t, r.Next())
+		require.Len(t, r.Record().Value, cs.MaxProduced())
+	}))
 }

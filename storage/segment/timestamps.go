@@ -148,11 +148,12 @@ func (v View) FirstRecordOf(ts, from int64) (_ FoundRecord, _ bool, err error) {
 // lookupBytes is how much a lookup by time reads at once.
 const lookupBytes = 32 << 10
 
+// lookupShare is the share of the decompression slots that all lookups by time use together, so that they cannot starve producers.
+const lookupShare = "ListOffsets"
+
 // firstRecord returns the first record that satisfies match. It only searches batches that end at or above offset from and
 // satisfy batch.
 func (v View) firstRecord(from int64, batch func(record.Batch) bool, match func(*record.Record) bool) (out FoundRecord, found bool, err error) {
-	var reader record.Reader
-	defer reader.Close()
 	buf := bufpool.Get(lookupBytes)
 	defer buf.Put(lookupBytes)
 	for from = max(from, v.base); !found && from < v.End; {
@@ -172,13 +173,13 @@ func (v View) firstRecord(from int64, batch func(record.Batch) bool, match func(
 			if whole, err = e.Batch(v.home.Codecs); err != nil {
 				break
 			}
-			for reader.ResetQueued(whole, v.home.Codecs); !found && reader.Next(); {
-				if r := reader.Record(); match(r) {
-					out, found = FoundRecord{r.Offset, r.Timestamp, whole.PartitionLeaderEpoch()}, true
+			err = whole.Scan(v.home.Codecs, lookupShare, func(reader *record.Reader) {
+				for !found && reader.Next() {
+					if r := reader.Record(); match(r) {
+						out, found = FoundRecord{r.Offset, r.Timestamp, whole.PartitionLeaderEpoch()}, true
+					}
 				}
-			}
-			err = reader.Err()
-			reader.Close()
+			})
 		}
 		if err != nil {
 			return FoundRecord{}, false, err
