@@ -40,6 +40,14 @@ func TestRequestsThatMultiplyNamesAreRejectedWhole(t *testing.T) {
 		{Topic: long, Partitions: make([]kmsg.AlterPartitionAssignmentsRequestTopicPartition, 2000)}}}
 	require.Equal(t, kerr.InvalidRequest.Code, ask(reassign).(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode)
 
+	create := &kmsg.CreateTopicsRequest{Version: 7, ValidateOnly: true}
+	for i := range 100 {
+		create.Topics = append(create.Topics, kmsg.CreateTopicsRequestTopic{Topic: strings.Repeat("t", i+1), NumPartitions: 1, ReplicationFactor: 1})
+	}
+	require.Equal(t, kerr.InvalidRequest.Code, ask(create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
+	create.Topics = create.Topics[:5]
+	require.NotEmpty(t, ask(create).(*kmsg.CreateTopicsResponse).Topics[0].Configs)
+
 	filters := slices.Repeat([]kmsg.DeleteACLsRequestFilter{anyACL(func(*kmsg.DeleteACLsRequestFilter) {})}, 1000)
 	require.Equal(t, kerr.InvalidRequest.Code, ask(&kmsg.DeleteACLsRequest{Filters: filters}).(*kmsg.DeleteACLsResponse).Results[0].ErrorCode)
 	require.Len(t, decide(&c.state, Call{MaxResponseBytes: 100_000}, &kmsg.DeleteACLsRequest{Filters: filters[:2]}).Records, 100)

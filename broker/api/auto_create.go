@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -53,6 +54,7 @@ type creation struct {
 
 const (
 	maxCreating         = 10_000           // topics being created at a time; clients request the rest again when they retry
+	maxCreatedAtOnce    = 1_000            // topics in one request, so that its response is within the limit of a small controller
 	maxFailed           = 1_000            // failures that are remembered
 	createTimeout       = 30 * time.Second // request.timeout.ms of Kafka's own client
 	failureReportPeriod = 10 * time.Minute // how long a failure to create a coordinator's topic is reported to the operator
@@ -191,9 +193,18 @@ func activeBrokers(img *metadata.Image) (n int) {
 	return n
 }
 
-// create sends a CreateTopics request for one creation to the controller, and returns why topics were not created.
+// create asks the controller for the topics of one creation, and returns why topics were not created.
 func (h *Handlers) create(ctx context.Context, n creation) map[string]failure {
 	failures := map[string]failure{}
+	for names := range slices.Chunk(n.names, maxCreatedAtOnce) {
+		n.names = names
+		h.createAtOnce(ctx, n, failures)
+	}
+	return failures
+}
+
+// createAtOnce sends one CreateTopics request, and adds the topics that were not created to failures.
+func (h *Handlers) createAtOnce(ctx context.Context, n creation, failures map[string]failure) {
 	img := h.Images.Image()
 	view := h.layers(img).View()
 	req := kmsg.NewPtrCreateTopicsRequest()
@@ -212,7 +223,7 @@ func (h *Handlers) create(ctx context.Context, n creation) map[string]failure {
 		for _, name := range n.names {
 			failures[name] = failure{why: *protocol.MessageOf(err)}
 		}
-		return failures
+		return
 	}
 	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
@@ -229,7 +240,6 @@ func (h *Handlers) create(ctx context.Context, n creation) map[string]failure {
 			line.Msg("failed to auto-create topic")
 		}
 	}
-	return failures
 }
 
 // replicationFactorConfig returns the name of the config that sets the replication factor of an auto-created topic.

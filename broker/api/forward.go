@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,6 +70,8 @@ func (h *Handlers) envelope(ctx context.Context, c *server.Ctx, req kmsg.Request
 	case outer.ErrorCode != 0:
 		h.Log.Warn().Err(kerr.ErrorForCode(outer.ErrorCode)).Str("api", protocol.NameOf(req.Key())).Msg("failed to forward request to the controller")
 		return nil, kerr.UnknownServerError
+	case !c.Retain(len(outer.ResponseData)):
+		return nil, net.ErrClosed
 	}
 	_, resp, err := protocol.DecodeResponse(req, outer.ResponseData)
 	if err != nil {

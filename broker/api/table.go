@@ -299,7 +299,7 @@ func (a API) bind(d *Dispatcher, run handler, needs kmsg.ACLOperation) *server.R
 			return server.Reply(errorResponse(req, kerr.ClusterAuthorizationFailed))
 		}
 		response := run(d, c, req)
-		if resp := response.Message(); a.largeRow && resp != nil {
+		if resp := response.Message(); (a.largeRow || a.forwardedRow) && resp != nil {
 			c.Grow(protocol.MemoryOf(resp))
 		}
 		return response

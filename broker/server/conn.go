@@ -347,7 +347,7 @@ func (k *conn) park() (life, wait context.Context) {
 	}
 	k.flushOwn()
 	k.markParked(k.ctx.Now)
-	k.needOrDrop(useRequest, 2*k.memory.decoded+k.memory.pinned) // doubled for the handler's copies of the request
+	k.needOrDrop(useRequest, k.memory.waiting())
 	return k.life, k.wait
 }
 

@@ -115,6 +115,11 @@ func (c *Ctx) Reserve(n int64) error {
 // closing. A few KB are free.
 func (c *Ctx) Grow(n int) bool { return c.exchange == nil || c.exchange.grow(int64(n)) }
 
+// Retain charges the connection for a message of n bytes that the handler has received after Park and will decode, such as the response to a
+// forwarded request. The charge lasts until the response is written. If the principal has used up its share, Retain closes the connection
+// and returns false.
+func (c *Ctx) Retain(n int) bool { return c.exchange == nil || c.exchange.retain(int64(n)) }
+
 // MaxResponseBytes returns how much memory one response may take: see Options.MaxResponseBytes.
 func (c *Ctx) MaxResponseBytes() int { return cmp.Or(c.maxResponse, maxResponseBytes) }
 
@@ -130,5 +135,6 @@ type exchange interface {
 	reserve(n int64) error
 	grow(n int64) bool
 	keep(n int64) bool
+	retain(n int64) bool
 	now() time.Time
 }

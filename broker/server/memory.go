@@ -45,7 +45,7 @@ type memory struct {
 	trusted bool // possibly another node or an administrator: charged, but never rejected
 	charged [uses]int64
 	decoded int64 // size of the current request
-	pinned  int64 // size of its released frame, which its byte fields keep from being collected
+	pinned  int64 // size of its released frame, which its byte fields keep from being collected; also see Ctx.Retain
 }
 
 // ownerOn returns the name under which a principal's connections to a listener are charged. Controller and inter-broker
@@ -133,6 +133,14 @@ func (k *conn) needOrDrop(u use, n int64) bool {
 }
 
 func (k *conn) keep(n int64) bool { return k.needOrDrop(useScratch, n) }
+
+func (k *conn) retain(n int64) bool {
+	k.memory.pinned += hugeExpansion * n
+	return k.needOrDrop(useRequest, k.memory.waiting())
+}
+
+// waiting returns the charge of the current request while it waits. Its size is doubled for the handler's copies.
+func (m *memory) waiting() int64 { return 2*m.decoded + m.pinned }
 
 func (k *conn) free(u use) {
 	k.server.o.Connections.Add(k.memory.owner, -k.memory.charged[u])
