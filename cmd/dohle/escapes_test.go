@@ -23,7 +23,7 @@ func TestATerminalGetsNoControlCharacters(t *testing.T) {
 }
 
 func TestGroupNamesWithControlCharactersAreQuoted(t *testing.T) {
-	const name = "evil\x1b[2J\nforged\tline"
+	const name = "evil\x1b[2J\nforged\tline\u009b"
 	b := dohletest.Start(t, dohletest.Topic("orders", 1))
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Bootstrap()))
 	require.NoError(t, err)
@@ -35,7 +35,10 @@ func TestGroupNamesWithControlCharactersAreQuoted(t *testing.T) {
 	for _, args := range [][]string{{"groups", "list"}, {"groups", "describe", name}} {
 		var out strings.Builder
 		require.Zero(t, run(terminal{t.Context(), strings.NewReader(""), &out, &out}, args), out.String())
-		require.Contains(t, out.String(), `"evil\x1b[2J\nforged\tline"`)
+		require.Contains(t, out.String(), `"evil\x1b[2J\nforged\tline\u009b"`)
 		require.NotContains(t, out.String(), "\x1b")
 	}
+	var out strings.Builder
+	require.Zero(t, run(terminal{t.Context(), strings.NewReader(""), &out, &out}, []string{"groups", "list", "--json"}), out.String())
+	require.Contains(t, out.String(), `"evil\u001b[2J\nforged\tline\u009b"`)
 }

@@ -131,7 +131,7 @@ func run(term terminal, args []string) int {
 		fmt.Fprintf(term.stderr, "dohle: %v\nTry: dohle --help\n", err)
 		return 2
 	}
-	fmt.Fprintf(term.stderr, "dohle: %v%s\n", err, remedy(err))
+	fmt.Fprintf(term.stderr, "dohle: %s%s\n", client.ErrorText(err), remedy(err))
 	return 1
 }
 

@@ -126,25 +126,43 @@ func noPartition(topic string, partition int32, count int) error {
 	return fmt.Errorf("topic %s has no partition %d: it has %d, counted from 0", topic, partition, count)
 }
 
-// printJSON prints one object a line.
+// printJSON prints one object a line. It also escapes the control characters that JSON allows in strings: DEL and C1.
 func printJSON[T any](out io.Writer, list []T) error {
-	enc := json.NewEncoder(out)
+	var text, escaped strings.Builder
+	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
 	for _, v := range list {
 		if err := enc.Encode(v); err != nil {
 			return err
 		}
 	}
-	return nil
+	for _, r := range text.String() {
+		if r != '\n' && unicode.IsControl(r) {
+			fmt.Fprintf(&escaped, `\u%04x`, r)
+		} else {
+			escaped.WriteRune(r)
+		}
+	}
+	_, err := io.WriteString(out, escaped.String())
+	return err
 }
 
-// printable returns text that another client has chosen, such as a group or member id, in quotes and with escapes if it has
+// Printable returns text that another client has chosen, such as a group or member id, in quotes and with escapes if it has
 // characters that would control a terminal or forge a line of a table.
-func printable(text string) string {
+func Printable(text string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsGraphic(r) }) {
 		return text
 	}
 	return strconv.QuoteToGraphic(text)
+}
+
+// ErrorText returns the message of err with each line Printable. Messages of brokers repeat names that clients have chosen.
+func ErrorText(err error) string {
+	lines := strings.Split(err.Error(), "\n")
+	for i, line := range lines {
+		lines[i] = Printable(line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // printTable prints lines whose columns are separated by tabs.

@@ -97,7 +97,7 @@ func (l listener) String() string {
 		needs = append(needs, "a client certificate")
 	}
 	if len(l.mechanisms) > 0 {
-		needs = append(needs, "SASL authentication ("+printable(strings.Join(l.mechanisms, ", "))+")")
+		needs = append(needs, "SASL authentication ("+Printable(strings.Join(l.mechanisms, ", "))+")")
 	}
 	if len(needs) == 0 {
 		return "plaintext connections"

@@ -85,7 +85,7 @@ func (c listGroups) Run(term Terminal) error {
 	lines := []string{"GROUP\tTYPE\tSTATE"}
 	for _, g := range listed.Sorted() {
 		list = append(list, group{Name: g.Group, Type: g.GroupType, State: g.State})
-		lines = append(lines, fmt.Sprintf("%s\t%s\t%s", printable(g.Group), printable(g.GroupType), printable(g.State)))
+		lines = append(lines, fmt.Sprintf("%s\t%s\t%s", Printable(g.Group), Printable(g.GroupType), Printable(g.State)))
 	}
 	if c.JSON {
 		return printJSON(term.Out, list)
@@ -133,9 +133,9 @@ func (c describeGroups) Run(term Terminal) error {
 		if i > 0 {
 			fmt.Fprintln(term.Out)
 		}
-		fmt.Fprintf(term.Out, "%s (%s, %s, lag %d)\n", printable(g.Name), printable(g.Type), printable(g.State), *g.Lag)
+		fmt.Fprintf(term.Out, "%s (%s, %s, lag %d)\n", Printable(g.Name), Printable(g.Type), Printable(g.State), *g.Lag)
 		if g.Reason != "" {
-			fmt.Fprintln(term.Out, " ", printable(g.Reason))
+			fmt.Fprintln(term.Out, " ", Printable(g.Reason))
 		}
 		position := "COMMITTED"
 		if g.Type == "share" {
@@ -147,7 +147,7 @@ func (c describeGroups) Run(term Terminal) error {
 			if o.Committed != nil {
 				committed = fmt.Sprint(*o.Committed)
 			}
-			lines = append(lines, fmt.Sprintf("  %s\t%d\t%s\t%d\t%d\t%s", printable(o.Topic), o.Partition, committed, o.End, o.Lag, printable(cmp.Or(o.Member, "-"))))
+			lines = append(lines, fmt.Sprintf("  %s\t%d\t%s\t%d\t%d\t%s", Printable(o.Topic), o.Partition, committed, o.End, o.Lag, Printable(cmp.Or(o.Member, "-"))))
 		}
 		if err := printTable(term.Out, lines); err != nil {
 			return err

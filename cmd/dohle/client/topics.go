@@ -148,7 +148,7 @@ func (c describeTopics) Run(term Terminal) error {
 		}
 		fmt.Fprintf(term.Out, "%s (id %s)\n", t.Name, t.ID)
 		for _, key := range slices.Sorted(maps.Keys(t.Configs)) {
-			fmt.Fprintf(term.Out, "  %s=%s\n", printable(key), printable(t.Configs[key]))
+			fmt.Fprintf(term.Out, "  %s=%s\n", Printable(key), Printable(t.Configs[key]))
 		}
 		lines := []string{"  PARTITION\tLEADER\tREPLICAS\tISR\tSTART\tEND"}
 		for _, p := range t.Detail {

@@ -2,7 +2,6 @@ package kafkatools
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -165,7 +164,7 @@ func listACLs(c *call, r resource, pattern kmsg.ACLResourcePatternType) error {
 	for _, found := range resp.Resources {
 		c.printf("Current ACLs for resource "+resourceFormat+":\n", found.ResourceType, found.ResourceName, found.ResourcePatternType)
 		for _, e := range found.ACLs {
-			fmt.Fprintf(c.Out, entryFormat, e.Principal, e.Host, e.Operation, e.PermissionType)
+			c.printf(entryFormat, e.Principal, e.Host, e.Operation, e.PermissionType)
 		}
 		c.printf("\n")
 	}

@@ -93,7 +93,7 @@ func apiVersions(c *call) error {
 			}
 			lines = append(lines, fmt.Sprintf("\t%s(%d): %s [usable: %d]", protocol.NameOf(k.ApiKey), k.ApiKey, versions, k.MaxVersion))
 		}
-		c.printf("(\n%s\n)\n", strings.Join(lines, ",\n"))
+		fmt.Fprintf(c.Out, "(\n%s\n)\n", strings.Join(lines, ",\n"))
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/dohle-io/dohle/cmd/dohle/client"
@@ -70,7 +71,7 @@ func produce(c *call) error {
 		}
 		c.client.Produce(failed, r, func(_ *kgo.Record, err error) {
 			if err != nil {
-				fail(err)
+				fail(denied(err, c.get("topic"), ""))
 			}
 		})
 	}
@@ -88,7 +89,8 @@ func consume(c *call) error {
 		return err
 	}
 	group := cmp.Or(c.get("group"), properties.Given["group.id"])
-	opts, err := consumerOptions(c, properties.Given, group)
+	joined := cmp.Or(group, fmt.Sprint("console-consumer-", rand.IntN(100000)))
+	opts, err := consumerOptions(c, properties.Given, joined)
 	if err != nil {
 		return err
 	}
@@ -113,16 +115,30 @@ func consume(c *call) error {
 			fmt.Fprintln(out, formatRecord(r, layout))
 		}
 		count += int64(len(records))
-		if err := cmp.Or(out.Flush(), fetches.Err()); err != nil {
+		if err := out.Flush(); err != nil {
 			return err
+		}
+		if failed := fetches.Errors(); len(failed) > 0 {
+			return denied(failed[0].Err, cmp.Or(failed[0].Topic, c.get("topic", "include")), joined)
 		}
 		if group != "" && !c.has("partition") && properties.Given["enable.auto.commit"] != "false" {
 			if err := c.client.CommitRecords(context.WithoutCancel(c.Ctx), records...); err != nil {
-				return err
+				return denied(err, c.get("topic", "include"), group)
 			}
 		}
 	}
 	return nil
+}
+
+// denied returns an authorization error in the words of Kafka's client, which name the topic or the group. Other errors are unchanged.
+func denied(err error, topic, group string) error {
+	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Errorf("Not authorized to access topics: [%s]", topic)
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return fmt.Errorf("Not authorized to access group: %s", group)
+	}
+	return err
 }
 
 func consumerOptions(c *call, properties map[string]string, group string) ([]kgo.Opt, error) {
@@ -157,7 +173,7 @@ func consumerOptions(c *call, properties map[string]string, group string) ([]kgo
 	default:
 		opts = append(opts, kgo.ConsumeTopics(c.get("topic")), kgo.AllowAutoTopicCreation())
 	}
-	return append(opts, kgo.ConsumerGroup(cmp.Or(group, fmt.Sprint("console-consumer-", rand.IntN(100000)))), kgo.DisableAutoCommit(),
+	return append(opts, kgo.ConsumerGroup(group), kgo.DisableAutoCommit(),
 		kgo.Balancers(kgo.RangeBalancer())), nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/dohle-io/dohle/cmd/dohle/client"
 )
 
 func consumerGroups(c *call) error {
@@ -40,7 +42,7 @@ func consumerGroups(c *call) error {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("group %s: %w", group, err)
+			return fmt.Errorf("group %s: %w", client.Printable(group), err)
 		}
 	}
 	return nil
@@ -52,7 +54,7 @@ func describeGroup(c *call, group string) error {
 		return err
 	}
 	if lags[group].State == "Empty" {
-		fmt.Fprintf(c.Err, "\nConsumer group '%s' has no active members.\n", group)
+		fmt.Fprintf(c.Err, "\nConsumer group '%s' has no active members.\n", client.Printable(group))
 	}
 	rows := [][]string{strings.Fields("GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID")}
 	for _, l := range lags[group].Lag.Sorted() {
@@ -64,6 +66,9 @@ func describeGroup(c *call, group string) error {
 		}
 		if m := l.Member; m != nil {
 			copy(row[6:], []string{m.MemberID, m.ClientHost, m.ClientID})
+		}
+		for i, cell := range row {
+			row[i] = client.Printable(cell)
 		}
 		rows = append(rows, row)
 	}

@@ -98,7 +98,7 @@ func (t *Tool) Run(term client.Terminal, args []string) int {
 	case t.failure != "":
 		c.printf("%s%v\n", t.failure, err)
 	default:
-		fmt.Fprintf(c.Err, "%s: %v\n", t.Name, err)
+		fmt.Fprintf(c.Err, "%s: %s\n", t.Name, client.ErrorText(err))
 	}
 	return 1
 }
@@ -195,7 +195,19 @@ func (c *call) pairs(names ...string) (map[string]string, error) {
 	return out, nil
 }
 
-func (c *call) printf(format string, args ...any) { fmt.Fprintf(c.Out, format, args...) }
+// printf prints to standard output. Strings and errors among args may come from other clients, so their control characters are
+// escaped, also for a pipe or a file. Only format may have tabs and line feeds.
+func (c *call) printf(format string, args ...any) {
+	for i, arg := range args {
+		switch arg := arg.(type) {
+		case string:
+			args[i] = client.Printable(arg)
+		case error:
+			args[i] = client.ErrorText(arg)
+		}
+	}
+	fmt.Fprintf(c.Out, format, args...)
+}
 
 // rejected returns the error of a response, with the broker's message if there is one; nil for code 0.
 func rejected(code int16, message *string) error {

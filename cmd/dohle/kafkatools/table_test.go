@@ -81,6 +81,47 @@ func TestToolsAuthenticateByTheKafkaClientSection(t *testing.T) {
 	}
 }
 
+func TestControlCharactersInNamesAreEscaped(t *testing.T) {
+	const name = "evil\x1b[2J\u009b"
+	b := dohletest.Start(t, dohletest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		dohletest.Config("super.users", "User:ANONYMOUS"), dohletest.Topic("t", 1))
+	run := func(command string) string {
+		_, out, errs := runTool(t, "record", command+" --bootstrap-server "+b.Bootstrap())
+		return out + errs
+	}
+	run("kafka-console-producer --topic t")
+	run("kafka-console-consumer --topic t --from-beginning --max-messages 1 --group " + name)
+	for _, command := range []string{
+		"kafka-consumer-groups --list",
+		"kafka-consumer-groups --describe --all-groups",
+		"kafka-consumer-groups --delete --all-groups",
+		"kafka-acls --add --operation Read --group " + name + " --allow-principal User:" + name,
+		"kafka-acls --list",
+		"kafka-topics --create --topic " + name,
+	} {
+		out := run(command)
+		assert.Contains(t, out, `evil\x1b[2J\u009b`, command)
+		assert.NotContains(t, out, "\x1b", command)
+	}
+}
+
+func TestAuthorizationErrorsNameTheTopicOrGroup(t *testing.T) {
+	b := dohletest.Start(t, dohletest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		dohletest.Config("allow.everyone.if.no.acl.found", "true"), dohletest.Topic("open", 1), dohletest.Topic("secret", 1))
+	code, _, _ := runTool(t, "", "kafka-acls --add --topic secret --group secret --allow-principal User:alice --bootstrap-server "+b.Bootstrap())
+	require.Zero(t, code)
+	for command, want := range map[string]string{
+		"kafka-console-producer --topic secret":               "Not authorized to access topics: [secret]",
+		"kafka-console-consumer --topic secret":               "Not authorized to access topics: [secret]",
+		"kafka-console-consumer --topic secret --partition 0": "Not authorized to access topics: [secret]",
+		"kafka-console-consumer --topic open --group secret":  "Not authorized to access group: secret",
+	} {
+		code, _, errs := runTool(t, "record", command+" --bootstrap-server "+b.Bootstrap())
+		assert.Equal(t, 1, code, command)
+		assert.Contains(t, errs, want, command)
+	}
+}
+
 func TestWhatIsNotSupportedIsAnError(t *testing.T) {
 	for command, want := range map[string]string{
 		"kafka-topics --zookeeper z:2181 --list":                       "unsupported option --zookeeper",

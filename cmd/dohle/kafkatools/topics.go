@@ -44,7 +44,7 @@ func topics(c *call) error {
 		return err
 	}
 	if action == "list" {
-		c.printf("%s\n", strings.Join(found.Names(), "\n"))
+		fmt.Fprintln(c.Out, strings.Join(found.Names(), "\n")) // names of topics have no control characters
 		return nil
 	}
 	if len(found) == 0 && c.has("topic") && !c.has("if-exists") {
