@@ -80,17 +80,23 @@ func (l *Log) finishSwaps(files map[string]int64) error {
 // endOfFile returns the offset after the last readable batch header in a log file that is not a live segment, such as a .swap
 // or .deleted file. It returns base if there is no batch.
 func (l *Log) endOfFile(name string, size, base int64) (end int64, err error) {
+	end = base
+	err = l.fileHeaders(name, size, func(h record.Batch) { end = h.NextOffset() })
+	return end, err
+}
+
+// fileHeaders calls visit with each batch header in a log file, up to the first invalid one. It does not verify the batches.
+func (l *Log) fileHeaders(name string, size int64, visit func(h record.Batch)) error {
 	f, err := l.fs().OpenFile(l.file(name), os.O_RDONLY, 0)
 	if err != nil {
-		return base, err
+		return err
 	}
 	defer f.Close()
-	end = base
 	_, err = segment.Headers(name, f, 0, size, func(h record.Batch, _ int64) bool {
-		end = h.NextOffset()
+		visit(h)
 		return true
 	})
-	return end, err
+	return err
 }
 
 // fileSizes returns the sizes of the files in dir by name.

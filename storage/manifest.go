@@ -9,6 +9,7 @@ import (
 
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
+	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage/producer"
 	"github.com/dohle-io/dohle/storage/segment"
 )
@@ -113,9 +114,9 @@ func (m manifest) below(point, cleanedTo int64, files map[string]int64) (_ manif
 	return m, true
 }
 
-// readManifest reads the manifest in a partition's directory and returns its reliable part (see below). ok is false if the
-// manifest is missing, invalid or stale.
-func readManifest(fsys vfs.FS, dir string, files map[string]int64, id protocol.UUID, partition int32, point, cleanedTo int64) (m manifest, ok bool) {
+// readManifest reads the manifest in a partition's directory; see below for its reliable part. ok is false if the manifest is
+// missing or invalid.
+func readManifest(fsys vfs.FS, dir string, files map[string]int64, id protocol.UUID, partition int32) (m manifest, ok bool) {
 	if _, exists := files[manifestName]; !exists {
 		return m, false
 	}
@@ -123,12 +124,17 @@ func readManifest(fsys vfs.FS, dir string, files map[string]int64, id protocol.U
 	if m, ok = parseManifest(b, id, partition); !ok {
 		return manifest{}, false
 	}
-	return m.below(point, cleanedTo, files)
+	return m, true
+}
+
+// find returns the index of the first segment at or above base, and whether it is at base.
+func (m *manifest) find(base int64) (int, bool) {
+	return slices.BinarySearchFunc(m.segments, base, func(s segment.Summary, base int64) int { return cmp.Compare(s.Base, base) })
 }
 
 // emptied reports whether the segment at base is closed, and compaction has removed all of its batches.
 func (m *manifest) emptied(base int64) bool {
-	i, found := slices.BinarySearchFunc(m.segments, base, func(s segment.Summary, base int64) int { return cmp.Compare(s.Base, base) })
+	i, found := m.find(base)
 	return found && m.segments[i].Size == 0 && m.segments[i].FirstCRC != segment.Unknown
 }
 
@@ -152,7 +158,13 @@ func (l *Log) loadManifest(s loadState, files map[string]int64) (manifest, error
 		point = none
 	}
 	cleanedTo, _ := l.Dir().CleanedTo(l.tp)
-	m, ok := readManifest(l.fs(), l.Path(), files, l.TopicID(), l.tp.Partition, point, cleanedTo)
+	m, ok := readManifest(l.fs(), l.Path(), files, l.TopicID(), l.tp.Partition)
+	if ok {
+		if err := l.quarantineUnlisted(&m, files); err != nil {
+			return m, err
+		}
+		m, ok = m.below(point, cleanedTo, files)
+	}
 	l.manifest = manifestState{exists: ok, snapshot: m.snapshot}
 	wrong := manifestName
 	if ok {
@@ -168,6 +180,48 @@ func (l *Log) loadManifest(s loadState, files map[string]int64) (manifest, error
 	l.Logger.Info().Stringer("partition", l.tp).Str("file", wrong).Msg("rebuilding a corrupt or stale file")
 	delete(files, wrong)
 	return m, l.fs().Remove(l.file(wrong))
+}
+
+// quarantineUnlisted removes from the log each segment that m does not list and that begins inside a segment of the listed size, as
+// one from before a compaction does. The listed one would otherwise end there.
+func (l *Log) quarantineUnlisted(m *manifest, files map[string]int64) error {
+	for _, name := range sortedNames(files) {
+		base, suffix, _ := segment.ParseName(name)
+		next, listed := m.find(base)
+		if suffix != segment.LogSuffix || listed || next == 0 {
+			continue
+		}
+		outer := m.segments[next-1]
+		outerName, beyond := segment.Name(outer.Base, segment.LogSuffix), 0
+		if outer.Size == 0 || files[outerName] != outer.Size {
+			continue
+		}
+		_ = l.fileHeaders(outerName, outer.Size, func(h record.Batch) { // a read reports the error
+			if h.NextOffset() > base {
+				beyond++
+			}
+		})
+		if beyond < 2 { // one batch may have a corrupt header, and m may be older than the segment
+			continue
+		}
+		for _, suffix := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} { // alone they would indicate a missing segment
+			delete(files, segment.Name(base, suffix))
+			if err := l.fs().Remove(l.file(segment.Name(base, suffix))); err != nil && !isNotExist(err) {
+				return err
+			}
+		}
+		to := l.quarantineName(base, causeCorrupt)
+		if err := l.fs().Rename(l.file(name), to); err != nil {
+			return err
+		}
+		delete(files, name)
+		l.Logger.Warn().Stringer("partition", l.tp).Str("file", l.file(name)).Str("renamed_to", to).
+			Msg("segment quarantined: it is not in the partition's manifest, and begins inside another one")
+		if err := l.fs().SyncDir(l.Path()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeManifest writes a manifest of the current segments. The segment without, whose files are about to change, is listed

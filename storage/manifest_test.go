@@ -28,6 +28,7 @@ func TestAValidButWrongSegmentIsACorruptRange(t *testing.T) {
 		"of another log":          {0, slices.Concat(foreign, s.bytes(2, 8)), 0, 8},
 		"without a batch":         {0, slices.Concat(s.bytes(0, 2), s.bytes(4, 8)), 0, 8},
 		"cut between two batches": {0, s.bytes(0, 4), 4, 8},
+		"a copy of a later one":   {0, s.bytes(8, 15), 0, 8},
 		"empty":                   {1, []byte{}, 8, 15},
 		"missing":                 {1, nil, 8, 15},
 	} {
@@ -51,6 +52,52 @@ func TestAValidButWrongSegmentIsACorruptRange(t *testing.T) {
 			require.NoError(t, errors.Join(s.repair(b, l), b.store.Close()), name)
 			require.NoError(t, s.complete(s.open(t, disk)), name)
 		}
+	}
+}
+
+func TestOverlappingSegmentsLoseNoRecordsIfTheManifestShowsWhichIsWrong(t *testing.T) {
+	s := newSample(t)
+	for name, c := range map[string]struct {
+		base    int64
+		content []byte
+	}{
+		"the next segment is appended":        {0, s.bytes(0, 15)},
+		"an extra file in a closed segment":   {2, s.bytes(2, 4)},
+		"an extra file with other offsets":    {2, s.bytes(8, 15)},
+		"an extra file in the active segment": {16, s.bytes(16, 18)},
+	} {
+		for _, image := range []*vfs.Mem{s.clean, s.crashed} {
+			for _, s.cfg.Compact = range []bool{false, true} {
+				disk := image.Clone()
+				require.NoError(t, vfs.WriteFile(disk, "/data/t-0/"+segment.Name(c.base, segment.LogSuffix), c.content, true))
+				b, l := s.open(t, disk)
+				failed, err := s.check(l, 0, 1000)
+				require.NoError(t, err, name)
+				require.Empty(t, failed, name)
+				require.NoError(t, errors.Join(s.repair(b, l), b.store.Close()), name)
+				require.NoError(t, s.complete(s.open(t, disk)), name)
+				require.Len(t, filesWith(t, disk, quarantineSuffix), 1, name)
+			}
+		}
+	}
+}
+
+func TestALogWithoutItsFirstAndLastSegmentsKeepsTheRecordsBetweenThem(t *testing.T) {
+	s := newSample(t)
+	for _, disk := range []*vfs.Mem{s.clean, s.crashed} {
+		for _, suffix := range segment.Suffixes {
+			_, _ = disk.Remove("/data/t-0/"+segment.Name(0, suffix)), disk.Remove("/data/t-0/"+segment.Name(15, suffix))
+		}
+		b := newTestStore(t, disk)
+		b.cfg = s.cfg
+		require.NoError(t, b.open().store.Reload(b.store.LogsOf(tp0)[0]))
+		l := b.log()
+		got, err := l.ReadBytes(8, 1000, 15)
+		require.NoError(t, err)
+		require.Equal(t, s.bytes(8, 15), got)
+		require.Equal(t, offsetsOf([]Range{{First: 0, End: 8}}), offsetsOf(l.CorruptRanges()))
+		require.EqualValues(t, 15, l.LogEndOffset())
+		require.EqualValues(t, s.end, l.Loss())
 	}
 }
 

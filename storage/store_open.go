@@ -162,7 +162,7 @@ func (l *Log) loadOrFail(was loadState) {
 		was.recoveryPoint, was.clean, l.snapshots, l.pending = short.end, false, nil, nil
 		err = l.load(was)
 	}
-	if err == nil {
+	if err == nil || was.clean && errors.Is(l.Err(), errReload) && l.LogEndOffset() > 0 { // Reload recovers it, as after VerifyEnd
 		return
 	}
 	if err = fmt.Errorf("%s: %w", l.tp, storageErr(err)); vfs.NoSpace(err) {

@@ -441,15 +441,17 @@ func TestAnEpochThatDoesNotLieBetweenItsNeighboursIsLeftOut(t *testing.T) {
 }
 
 // A segment from before a compaction begins inside the one that has replaced it. A repair would cut the newer one there.
-func TestOverlappingSegmentsMakeTheLogUnreadable(t *testing.T) {
+func TestOverlappingSegmentsWithoutAManifestMakeTheLogUnreadable(t *testing.T) {
 	disk := vfs.NewMem()
 	b := newTestStore(t, disk).open()
 	for range 60 {
 		mustAppend(t, b.log(), batchOf(1, 100, 1))
 	}
-	require.NoError(t, b.store.Close())
+	epoch, _ := b.log().LatestEpoch()
+	require.NoError(t, errors.Join(b.store.Close(), disk.Remove(manifestPath)))
 	stale := record.Batch(batchOf(1, 100, 1))
 	stale.SetBaseOffset(5)
+	stale.SetPartitionLeaderEpoch(epoch)
 	require.NoError(t, vfs.WriteFile(disk, "/data/t-0/"+segment.Name(5, segment.LogSuffix), stale, true))
 	b.cfg.Compact = true
 	l, _ := b.open().store.Log(tp0)

@@ -127,7 +127,10 @@ func (v *verification) partition(dir string, files map[string]int64) {
 	name := path.Base(dir)
 	tp, _, _ := logdir.ParseName(name)
 	epochs, id := v.smallFiles(dir, files)
-	m, _ := readManifest(v.fs, dir, files, id, tp.Partition, v.points[tp], v.cleaned[tp])
+	m, ok := readManifest(v.fs, dir, files, id, tp.Partition)
+	if ok {
+		m, _ = m.below(v.points[tp], v.cleaned[tp], files)
+	}
 	v.txnIndexes(dir, files, &m)
 	owner := &offlineOwner{epochs: epochs}
 	_, owner.compacted = v.cleaned[tp]

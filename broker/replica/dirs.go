@@ -173,9 +173,14 @@ func lastEpoch(l *storage.Log) int32 {
 }
 
 func (m *Manager) quarantine(l *storage.Log) error {
-	was := l.Path()
+	was, unreadable := l.Path(), l.Err()
 	err := m.o.Store.Quarantine(l)
-	if l.Path() != was {
+	switch {
+	case l.Path() == was:
+	case unreadable != nil:
+		m.o.Log.Warn().Err(unreadable).Stringer("partition", l.Partition()).Str("renamed_to", l.Path()).
+			Msg("unreadable log quarantined; it may have the only intact copy of some records, so keep it until another replica is known to be complete")
+	default:
 		m.o.Log.Warn().Stringer("partition", l.Partition()).Int64("log_end", l.LogEndOffset()).Str("renamed_to", l.Path()).
 			Msg("stray log quarantined; delete its directory when you no longer need its records")
 	}

@@ -136,6 +136,10 @@ func (in *inspection) runWithGaps(f vfs.File) error {
 
 func (in *inspection) run() error {
 	size, pos := in.v.Size, int64(0)
+	foreign, err := in.otherFirstBatch()
+	if err != nil {
+		return err
+	}
 	for pos < size {
 		// A batch that follows a gap and reaches the recovery point may have moved there, onto the offsets of the next one.
 		reached := in.open && max(in.next, in.pending.next) >= in.end
@@ -166,7 +170,7 @@ func (in *inspection) run() error {
 			}
 		}
 		if reason == "" && e.next > in.end {
-			if !in.open && !in.v.active && e.endPos < size {
+			if !in.open && !in.v.active && e.endPos < size && !foreign && !in.v.Resized() {
 				if after, bad, err := in.entryAt(e.endPos); err == nil && bad == "" && after.base >= e.next {
 					return &OverlapError{CorruptError{in.v.logName(), pos, fmt.Sprintf("its batches extend into the next segment, "+
 						"which begins at offset %d", in.end)}}
@@ -195,7 +199,7 @@ func (in *inspection) run() error {
 	case !in.v.mayEndEarly() || in.v.Resized() && size < in.v.identity.Load().size:
 		in.ranges = append(in.ranges, Range{in.next, in.end, size, size, reasonMissing})
 	}
-	if in.exchanged() {
+	if in.exchanged(foreign) {
 		in.findings = findings{ranges: []Range{{in.v.base, in.end, 0, size, reasonExchanged}}}
 	}
 	return in.file.err()
@@ -214,7 +218,8 @@ type EndError struct {
 func (e *EndError) Unwrap() error { return &e.CorruptError }
 
 // OverlapError is a CorruptError for a closed segment with intact batches beyond the base offset of the next one, as when a segment from
-// before a compaction is copied back. Either file may be the wrong one, so no range can be repaired.
+// before a compaction is copied back. The segment does not contradict its summary, or has none. So either file may be the wrong one,
+// and no range can be repaired.
 type OverlapError struct{ CorruptError }
 
 func (e *OverlapError) Unwrap() error { return &e.CorruptError }

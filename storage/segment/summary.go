@@ -110,12 +110,20 @@ func (v View) acquire() (vfs.File, error) {
 	return f, nil
 }
 
-// exchanged reports whether a file that has been inspected differs from its summary in a way that its corrupt ranges do not explain.
-func (in *inspection) exchanged() bool {
+// otherFirstBatch reports whether the file begins with another batch than its summary says.
+func (in *inspection) otherFirstBatch() (bool, error) {
 	id := in.v.identity.Load()
-	if id == nil || len(in.ranges) > 0 && in.ranges[0].Pos == 0 {
-		return false
+	if id == nil {
+		return false, nil
 	}
 	head, err := in.file.at(0, coveredAt)
-	return err == nil && len(head) >= coveredAt && int64(beUint32(head[crcAt:])) != id.firstCRC || len(in.ranges) == 0 && in.v.Resized()
+	return len(head) >= coveredAt && int64(beUint32(head[crcAt:])) != id.firstCRC, err
+}
+
+// exchanged reports whether a file that has been inspected differs from its summary in a way that its corrupt ranges do not explain.
+func (in *inspection) exchanged(otherFirstBatch bool) bool {
+	if len(in.ranges) == 0 {
+		return otherFirstBatch || in.v.Resized()
+	}
+	return otherFirstBatch && in.ranges[0].Pos > 0
 }
