@@ -218,7 +218,7 @@ func (r *Repairer) finish(j *job) (progress bool) {
 		if removing := j.p.State().Removing; len(removing) > 0 && !slices.Contains(removing, r.o.NodeID) {
 			state += fmt.Sprintf("; the reassignment does not remove brokers %v until a replica that stays is intact", removing)
 		}
-		r.raise(j, ranges, state, remedy(l, ranges))
+		r.raise(j, ranges, state, remedy(l, ranges, j.round.absent))
 	}
 	j.failed = true
 	return false
@@ -249,13 +249,18 @@ func (r *Repairer) raise(j *job, ranges []storage.Range, state, remedy string) {
 	r.o.Alerts.Raise(alert.Alert{Kind: alert.ReplicaCorrupt, Subject: l.Partition().String(), Reason: reason + state, Remedy: remedy})
 }
 
-func remedy(l *storage.Log, ranges []storage.Range) string {
-	restore := "restore the segment from a backup"
-	if slices.ContainsFunc(ranges, storage.Range.Exchanged) {
-		restore += " (if it is from another replica or from before a compaction, remove " + l.ManifestPath() + " too)"
+// remedy says what to do about ranges that no active replica has. down are the brokers whose replicas could not be asked.
+func remedy(l *storage.Log, ranges []storage.Range, down []int32) string {
+	if len(down) > 0 {
+		return fmt.Sprintf("Start brokers %v: their replicas may have these records, but could not be asked. If they are lost for "+
+			"good, see docs/disk-failures.md", down)
 	}
-	return fmt.Sprintf("Start a broker that has them; or stop this one, %s and restart it; or accept "+
-		"the loss of exactly these records with: dohle accept-loss %s %s", restore, l.Path(), strings.Join(offsets(ranges), " "))
+	hint := ""
+	if slices.ContainsFunc(ranges, storage.Range.Exchanged) {
+		hint = " (if it is from another replica or from before a compaction, remove " + l.ManifestPath() + " too)"
+	}
+	return fmt.Sprintf("Stop this broker, restore the segment from a backup or from a -stray directory of any replica%s, and restart "+
+		"it; or accept the loss of exactly these records with: dohle accept-loss %s %s", hint, l.Path(), strings.Join(offsets(ranges), " "))
 }
 
 // maxListed is how many ranges a message lists.

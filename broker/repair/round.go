@@ -56,7 +56,8 @@ type round struct {
 
 	patches   []storage.Patch
 	collected int
-	unsure    bool // a source that did not respond may have the missing records; a fenced source only prevents accepting a gap
+	absent    []int32 // sources that gave no definite response, in order
+	unsure    bool    // a source that did not respond may have the missing records; a fenced source only prevents accepting a gap
 }
 
 func newRound(log local, sources []source, ranges []storage.Range) *round {
@@ -88,6 +89,9 @@ func (r *round) apply(records []byte, responded bool) {
 	}
 	r.responded, r.unsure = r.responded || responded, r.unsure || !responded && !from.fenced
 	r.silent = r.silent || !responded
+	if i, known := slices.BinarySearch(r.absent, from.id); !responded && !known {
+		r.absent = slices.Insert(r.absent, i, from.id)
+	}
 	if gapEnd > at && (r.gapEnd == 0 || gapEnd < r.gapEnd) {
 		r.gapEnd = gapEnd
 	}

@@ -107,6 +107,14 @@ func TestWhatARoundTakesFromOtherReplicas(t *testing.T) {
 	}
 }
 
+func TestTheRemedyNamesReplicasThatAreDownInsteadOfAcceptingTheLoss(t *testing.T) {
+	_, r := repaired(t, "1xx1", false, []source{{id: 2, fenced: true}, {id: 1}, {id: 0, fenced: true}}, []string{"", "1xx1", ""})
+	require.False(t, r.unsure)
+	text := remedy(nil, nil, r.absent)
+	require.Contains(t, text, "Start brokers [0 2]")
+	require.NotContains(t, text, "accept-loss")
+}
+
 func TestThreeReplicasRepairEachOtherIfOneHasEachBatch(t *testing.T) {
 	const batches, patterns = 4, 7 // per batch: which replicas have it corrupt, never all
 	for n := range patterns * patterns * patterns * patterns {
