@@ -16,14 +16,14 @@ func setAsideCommand(dir string) string {
 	return fmt.Sprintf("mv %[1]s %[1]s.old%[2]s", path.Join(dir, PartitionDir()), straySuffix)
 }
 
-// alerts returns the conditions that an operator should know about now. dir is the metadata log dir.
-func (c *Core) alerts(dir string) []alert.Alert {
+// alerts returns the conditions that an operator should know about now.
+func (c *Core) alerts() []alert.Alert {
 	var all []alert.Alert
 	for _, id := range c.conflicting() {
 		all = append(all, alert.Alert{Kind: alert.MetadataConflict, Subject: nodeName(id),
 			Reason: c.peers[id].conflict + ". Neither node uses the other's records",
-			Remedy: "Stop the node whose disk was reformatted or restored, run `" + setAsideCommand(dir) + "` there with its own " +
-				"metadata.log.dir, and start it. If that is the only controller, see docs/lost-controllers.md"})
+			Remedy: "Stop the node whose disk was reformatted or restored, which may have the longer log, run `" + setAsideCommand("DIR") +
+				"` there, where DIR is its metadata.log.dir, and start it. If that is the only controller, see docs/lost-controllers.md"})
 	}
 	// The delay avoids an alert for the first start of a cluster or an ordinary catch-up.
 	if c.marks.Recovering && c.now.Sub(c.recoveringSince) >= 3*c.cfg.Timeouts.Election {
@@ -124,7 +124,7 @@ func (l *loop) showAlerts() {
 		return
 	}
 	l.alertsAt = l.core.now
-	now := l.core.alerts(l.o.Dir)
+	now := l.core.alerts()
 	duplicate := func(a alert.Alert) bool { return a.Kind == alert.VoterDuplicate }
 	if !slices.ContainsFunc(now, duplicate) || l.noDuplicateAt.IsZero() {
 		l.noDuplicateAt = l.core.now

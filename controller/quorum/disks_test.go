@@ -354,6 +354,7 @@ func TestBrokerKeepsWhatARestoredOnlyControllerLacks(t *testing.T) {
 			s.requireRecords("", 2)
 			s.requireAlerts(1, alert.MetadataConflict)
 			s.requireAlerts(2, alert.MetadataConflict)
+			require.NotContains(t, s.opts[2].Alerts.Active()[0].Remedy, setAsideCommand(s.opts[2].Dir), "this node's log is the good one")
 			require.Equal(t, before, s.files(2)[firstSegment])
 
 			s.stop(1, 2)
