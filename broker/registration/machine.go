@@ -1,6 +1,7 @@
 package registration
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -245,8 +246,12 @@ func (m *Machine) handleRegistration(resp *kmsg.BrokerRegistrationResponse) (tim
 	case 0:
 		m.state, m.epoch, m.previous, m.local = Recovering, resp.BrokerEpoch, resp.BrokerEpoch, local{}
 		return 0, nil
-	case kerr.InconsistentClusterID.Code, kerr.UnsupportedVersion.Code, kerr.InvalidRegistration.Code:
+	case kerr.InconsistentClusterID.Code, kerr.UnsupportedVersion.Code:
 		return 0, m.rejection
+	case kerr.InvalidRegistration.Code: // the response has no message, and this is the only cause that an operator can bring about
+		return 0, fmt.Errorf("%w Another broker is probably registered with the directory.id of one of this broker's log directories. "+
+			"If disks were swapped, give each back to its broker, with its original node.id in meta.properties; if a disk was "+
+			"cloned, replace the clone with an empty, newly formatted one", m.rejection)
 	}
 	return registrationRetry, nil
 }

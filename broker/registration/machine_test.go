@@ -99,6 +99,13 @@ func TestMachine(t *testing.T) {
 	})
 }
 
+func TestAnInvalidRegistrationNamesItsLikelyCause(t *testing.T) {
+	m := Machine{state: Starting}
+	_, err := m.handleRegistration(&kmsg.BrokerRegistrationResponse{ErrorCode: kerr.InvalidRegistration.Code})
+	require.ErrorIs(t, err, kerr.InvalidRegistration)
+	require.ErrorContains(t, err, "directory.id")
+}
+
 func codeOf(t *testing.T, name string) int16 {
 	if name == "" {
 		return 0
