@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"path"
 	"slices"
@@ -87,14 +88,28 @@ func (b *Broker) formatEmpty(ctx context.Context) error {
 	return offline.Format(format)
 }
 
-// formatFlag returns the flags that `dohle format` needs for a controller without controller.quorum.voters, and "" for
-// other nodes. A node of an existing cluster must not be formatted with --standalone: it would lead a quorum of its own,
-// with the same cluster id, and serve an empty cluster.
-func formatFlag(cfg *config.File) string {
-	if cfg.Roles().Controller && len(cfg.QuorumVoters()) == 0 {
-		return " --standalone; or, to join an existing cluster, with --no-initial-controllers and that cluster's id"
+// formatAdvice says what to do about an unformatted metadata log directory. It offers --standalone only if nothing shows that
+// the node has run before: a node of an existing cluster would lead a quorum of its own, with the same cluster id, and serve
+// an empty cluster.
+func (b *Broker) formatAdvice() string {
+	id := "CLUSTER_ID"
+	entries, _ := b.o.FS.ReadDir(b.cfg.MetadataDir()) // it may not exist
+	used := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" && e.Name()[0] != '.' })
+	for _, dir := range b.cfg.LogDirs() {
+		if meta, err := logdir.ReadMetaProperties(b.o.FS, dir); err == nil {
+			id, used = meta.ClusterID, true
+		}
 	}
-	return ""
+	advice, flags := "Format it first: dohle format -t CLUSTER_ID -c FILE", " --standalone; or, to join an existing cluster, with "+
+		"--no-initial-controllers and that cluster's id"
+	if used {
+		advice, flags = "Mount its disk, or restore the file; if the disk is new, run: dohle format -t "+id+" -c FILE --ignore-formatted",
+			" --no-initial-controllers"
+	}
+	if b.cfg.Roles().Controller && len(b.cfg.QuorumVoters()) == 0 {
+		return advice + flags
+	}
+	return advice
 }
 
 // checkDataDirs rejects an unformatted log directory, unless FormatEmpty is set: its disk may not be mounted. It also
@@ -123,7 +138,7 @@ func (b *Broker) openStore(codecs *compress.Codecs) error {
 	dir := b.cfg.MetadataDir()
 	meta, err := logdir.ReadMetaProperties(b.o.FS, dir)
 	if errors.Is(err, logdir.ErrNotFormatted) {
-		return fmt.Errorf("%w. Format it first: dohle format -t CLUSTER_ID -c FILE%s", err, formatFlag(b.cfg))
+		return fmt.Errorf("%w. %s", err, b.formatAdvice())
 	}
 	if err != nil {
 		return err

@@ -88,6 +88,17 @@ func TestDirectoriesOfOthersAreRejected(t *testing.T) {
 			require.Contains(t, startFails(t, o), "/b: not formatted: meta.properties is missing. Mount its disk")
 		}
 	})
+	t.Run("a node that has run before is not advised to start a new cluster", func(t *testing.T) {
+		for dirs, gone := range map[string]string{"/a,/b": "/a", "/a": "/a/meta.properties"} {
+			mem, o := own(map[string]string{"log.dirs": dirs})
+			works(t, o)
+			require.NoError(t, mem.Rename(gone, "/away"))
+			o.FormatEmpty = false
+			message := startFails(t, o)
+			require.Contains(t, message, "Mount its disk, or restore the file")
+			require.NotContains(t, message, "--standalone")
+		}
+	})
 	t.Run("the metadata log in another directory", func(t *testing.T) {
 		mem, o := own(map[string]string{"log.dirs": "/a,/b"})
 		works(t, o)
