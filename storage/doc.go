@@ -16,6 +16,7 @@
 //	corrupt.go      track corrupt records; scrub.go and verify.go find them, repair.go replaces them
 //	manifest.go     detect missing or replaced segment files
 //	quarantine.go   keep corrupt and truncated bytes for a while
+//	caught_up.go    remember when a compacted log last had all committed records
 //	epochs.go       the leader epoch cache
 //	producers.go    sequences and transactions
 //	clean.go        choose logs to compact, and swap in the compacted segments

@@ -26,6 +26,8 @@ type flushWork struct {
 	names     names
 	dirExists bool
 	closing   bool
+
+	caughtUpMs int64 // see Log.MarkCaughtUp; the records that the log had then are below target
 }
 
 // Flush makes all records below offset to durable, and usually the rest of the log too. Callers that arrive while a flush is
@@ -162,6 +164,7 @@ func (l *Log) collect(closing bool) flushWork {
 	defer l.mu.Unlock()
 	v := l.view.Load()
 	w := flushWork{target: v.end(), cuts: v.cuts, epochs: v.epochs, snapshots: l.pending, meta: l.metaUnsynced, noMeta: l.metaMissing, names: l.unsynced, dirExists: l.dirExists, closing: closing}
+	w.caughtUpMs = l.caughtUp.ms.Load()
 	l.pending, l.metaUnsynced, l.metaMissing, l.unsynced = nil, false, false, namesSynced
 	if !l.dirExists {
 		return w
@@ -215,6 +218,9 @@ func (l *Log) write(w *flushWork, sync bool) (rejection error) {
 		}
 	}
 	if err := l.flushManifest(w, sync); failed(err) {
+		return err
+	}
+	if err := l.flushCaughtUp(w, sync); err != nil {
 		return err
 	}
 	if !sync {

@@ -58,7 +58,8 @@ type Log struct {
 	cleanRejectedMs   atomic.Int64 // when the last cleaner pass ran out of disk space; 0 after a successful pass
 	cleanRejectedFree atomic.Int64 // free bytes on the disk before that pass
 
-	view atomic.Pointer[view]
+	view     atomic.Pointer[view]
+	caughtUp caughtUp
 
 	faults                   atomic.Pointer[faults] // nil if there are none; this and the next three fields change under faultsMu
 	faultsUnsaved            atomic.Bool            // their file is not current

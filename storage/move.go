@@ -326,6 +326,12 @@ func (s *Store) exchange(l, f *Log) (*logdir.Dir, error) {
 	if l.knownFaults().stale != none { // l keeps its producer state across the move, and that state is wrong until Settle
 		return nil, fmt.Errorf("%s is being repaired: %w", l.tp, kerr.KafkaStorageError)
 	}
+	caughtUpMs, err := l.caughtUpMs()
+	if err != nil {
+		return nil, err
+	}
+	l.caughtUp.ms.CompareAndSwap(0, caughtUpMs)
+	l.caughtUp.savedMs = 0 // the next flush writes it in the new directory
 	old, gone, existed := l.at.Load(), l.view.Load().segments, l.dirExists
 	s.mu.Lock()
 	if !slices.Contains(s.logs[l.tp], l) || !s.unlistLocked(f) { // one of the two logs is about to be deleted
@@ -364,7 +370,7 @@ func (s *Store) exchange(l, f *Log) (*logdir.Dir, error) {
 		return old.dir, nil
 	}
 	name := s.uniquePath(old.dir, l.tp, logdir.Deleted)
-	err := retireDir(s.o.FS, old.Dir(), name)
+	err = retireDir(s.o.FS, old.Dir(), name)
 	if err == nil {
 		s.removeDirLater(name, old.dir, l.cfg.Load().FileDeleteDelayMs)
 	} else if vfs.NoSpace(err) {

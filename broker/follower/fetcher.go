@@ -243,6 +243,7 @@ func (f *fetcher) changedKeys() []partitionKey {
 // response is the result of one Fetch request, identified by its sequence number.
 type response struct {
 	number int
+	sent   time.Time
 	resp   *kmsg.FetchResponse
 	free   func() // releases the memory of the response's records
 	err    error
@@ -274,7 +275,7 @@ func (f *fetcher) handle(r response, now time.Time) (outOfRange []*fetchedPartit
 				continue // removed, or the response is to an older position
 			}
 			f.changed[k] = x
-			switch err := f.apply(x, known.at, &t.Partitions[j]); {
+			switch err := f.apply(x, known.at, &t.Partitions[j], now.Sub(r.sent)); {
 			case err == nil:
 				x.backoff, x.warned = backoff{}, ""
 				truncated = truncated || t.Partitions[j].DivergingEpoch.Epoch >= 0
@@ -295,12 +296,12 @@ func (f *fetcher) handle(r response, now time.Time) (outOfRange []*fetchedPartit
 	return outOfRange
 }
 
-func (f *fetcher) apply(x *fetchedPartition, at replica.Position, p *kmsg.FetchResponseTopicPartition) error {
+func (f *fetcher) apply(x *fetchedPartition, at replica.Position, p *kmsg.FetchResponseTopicPartition, age time.Duration) error {
 	if p.ErrorCode != 0 {
 		return kerr.ErrorForCode(p.ErrorCode)
 	}
 	err := x.p.AppendFetched(at, replica.Fetched{Records: p.RecordBatches, HighWatermark: p.HighWatermark, LogStart: p.LogStartOffset,
-		Diverging: replica.EpochEnd{Epoch: p.DivergingEpoch.Epoch, End: p.DivergingEpoch.EndOffset}})
+		Diverging: replica.EpochEnd{Epoch: p.DivergingEpoch.Epoch, End: p.DivergingEpoch.EndOffset}, Age: age})
 	x.inSync = err == nil && x.p.Offset(replica.LogEnd) >= p.HighWatermark
 	return err
 }

@@ -72,10 +72,10 @@ func (f *fetcher) loop(ctx context.Context) {
 
 // send sends a request in a goroutine.
 func (f *fetcher) send(ctx context.Context, client int, req *kmsg.FetchRequest, to chan<- response) {
-	number := f.sent
+	number, sent := f.sent, f.m.o.Clock.Now().Round(0) // the monotonic clock stops while a machine is suspended
 	f.flights[client] = number
 	f.m.wg.Go(func() {
-		r := response{number: number, free: func() {}}
+		r := response{number: number, sent: sent, free: func() {}}
 		addr, ok := f.m.o.Address(f.key.leader)
 		if !ok {
 			r.err = fmt.Errorf("broker %d has no address: %w", f.key.leader, kerr.BrokerNotAvailable)

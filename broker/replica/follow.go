@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -40,6 +41,8 @@ type Fetched struct {
 	HighWatermark int64
 	LogStart      int64
 	Diverging     EpochEnd // the leader's end of the epoch in which the logs diverge; Epoch -1 = they do not
+
+	Age time.Duration // time since the request was sent; long if the process was paused meanwhile
 }
 
 // AppendFetched appends what the leader sent for a position, or truncates the log where it diverges from the leader's. A
@@ -84,6 +87,9 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 		if err := p.checkGaps(records, f); err != nil {
 			return false, err
 		}
+		if discarded, err := p.discardIfStale(st, records, f); discarded || err != nil {
+			return discarded, err
+		}
 		rejection = p.appendOrRestart(records, f.LogStart)
 		if noSpace := errors.Is(rejection, kerr.KafkaStorageError) && p.log.Err() == nil; rejection != nil && !noSpace {
 			return false, rejection
@@ -95,7 +101,12 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 	}
 	p.compared.Store(at.LeaderEpoch)
 	p.fetchedUpTo(st, f.HighWatermark)
-	moved = p.log.UpdateHighWatermark(f.HighWatermark) || moved
+	if p.log.UpdateHighWatermark(f.HighWatermark) {
+		moved = true
+		if p.log.LogEndOffset() >= f.HighWatermark {
+			p.log.MarkCaughtUp(f.Age)
+		}
+	}
 	if f.LogStart > p.log.LogStartOffset() && f.LogStart <= p.log.HighWatermark() {
 		return true, errors.Join(rejection, p.log.IncrementLogStartOffset(f.LogStart))
 	}

@@ -65,6 +65,7 @@ func NewManager(o Options) *Manager {
 	m := &Manager{o: o}
 	m.env = &environment{
 		self:       o.NodeID,
+		log:        o.Log,
 		now:        func() int64 { return clock.Millis(o.Clocks.Real.Now()) },
 		maxLag:     millis(config.ReplicaLagTimeMaxMs.Get(o.Config)), // read-only
 		brokers:    m.broker,

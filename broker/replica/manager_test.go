@@ -36,6 +36,9 @@ type rig struct {
 	img    *metadata.Image
 	alter  *proposals
 	alerts *alert.Set
+	clock  *clock.Movable // the broker clock of the store
+
+	applied []metadata.Record
 }
 
 // proposals keeps what the partitions asked the controller for.
@@ -80,8 +83,8 @@ func openRig(t testing.TB, id int32, fs vfs.FS, dirs ...string) *rig {
 		require.NoError(t, fs.MkdirAll(dir))
 		require.NoError(t, logdir.WriteMetaProperties(fs, dir, logdir.MetaProperties{ClusterID: "c", NodeID: id, DirectoryID: dirIDs[i]}, time.Now()))
 	}
-	r := &rig{t: t, fs: fs, img: metadata.Empty(), alter: &proposals{}, alerts: alert.NewSet(zerolog.Nop())}
-	r.store, err = storage.Open(storage.Options{FS: fs, Clocks: clock.System(), Log: zerolog.Nop(), Codecs: compress.NewCodecs(), Dirs: dirs, NodeID: id, Rand: rand.New(rand.NewPCG(1, 2))})
+	r := &rig{t: t, fs: fs, img: metadata.Empty(), alter: &proposals{}, alerts: alert.NewSet(zerolog.Nop()), clock: clock.NewMovable(clock.Machine)}
+	r.store, err = storage.Open(storage.Options{FS: fs, Clocks: clock.Clocks{Broker: r.clock, Real: clock.Machine}, Log: zerolog.Nop(), Codecs: compress.NewCodecs(), Dirs: dirs, NodeID: id, Rand: rand.New(rand.NewPCG(1, 2))})
 	require.NoError(t, err)
 	r.m = NewManager(Options{NodeID: id, Store: r.store, Clocks: clock.System(), Log: zerolog.Nop(), Config: file, Alter: r.alter, Alerts: r.alerts})
 	return r
@@ -93,7 +96,7 @@ func (r *rig) apply(records ...metadata.Record) {
 	for _, rec := range records {
 		require.NoError(r.t, delta.Replay(r.img.Offset+1, 1, rec))
 	}
-	r.img = delta.Apply()
+	r.img, r.applied = delta.Apply(), append(r.applied, records...)
 	r.m.Apply(r.img, delta)
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/dohle-io/dohle/internal/alert"
@@ -81,6 +82,7 @@ type Partition struct {
 // environment is what all partitions of a broker share.
 type environment struct {
 	self       int32
+	log        zerolog.Logger
 	now        func() int64 // Real clock, milliseconds
 	maxLag     int64        // replica.lag.time.max.ms
 	brokers    func(id int32) BrokerState
@@ -320,7 +322,11 @@ func (p *Partition) advanceLocked(st *State) bool {
 	if len(p.followers) > 0 {
 		now = p.env.now()
 	}
-	return p.log.UpdateHighWatermark(highWatermark(p.log.LogEndOffset(), p.followers, st.MaximalISR, now, p.env.maxLag, p.eligible))
+	moved := p.log.UpdateHighWatermark(highWatermark(p.log.LogEndOffset(), p.followers, st.MaximalISR, now, p.env.maxLag, p.eligible))
+	if moved && len(p.followers) > 0 { // an append would prove nothing: this leader may have been replaced
+		p.log.MarkCaughtUp(0)
+	}
+	return moved
 }
 
 // wake wakes the waiting requests whose offsets have been reached.
