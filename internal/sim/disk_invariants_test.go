@@ -31,6 +31,7 @@ func (b *broker) watch() {
 		if st.Role != replica.RoleLeader {
 			continue
 		}
+		h.epochStarts[st.LeaderEpoch] = st.EpochStart
 		if at.Start > h.deleted {
 			b.fail("partition %d: broker %d leads with a log that starts at %d, only %d are deleted", i, b.id, at.Start, h.deleted)
 		}

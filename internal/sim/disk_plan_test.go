@@ -2,6 +2,8 @@ package sim
 
 import (
 	"bytes"
+	"encoding/binary"
+	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -77,7 +79,7 @@ func (b *broker) replicaDirs(i int32) (dirs []string) {
 func (b *broker) complete(i int32, dir string) bool {
 	h := b.x.histories[i]
 	files := b.segments(i, dir)
-	if len(files) == 0 || files[0].base > h.deleted || b.lacksSegment(dir) || b.lostItsEpoch(i, dir) || b.epochLooksFlipped(i, dir, files) {
+	if len(files) == 0 || files[0].base > h.deleted || b.lacksSegment(i, dir) || b.lostItsEpoch(i, dir) || b.epochLooksFlipped(i, dir, files) {
 		return false
 	}
 	for j, f := range files {
@@ -91,8 +93,16 @@ func (b *broker) complete(i int32, dir string) bool {
 	return false
 }
 
-// lacksSegment reports whether a directory has the index of a missing segment, even one whose records compaction could have removed.
-func (b *broker) lacksSegment(dir string) bool {
+// lacksSegment reports whether the manifest or an index in a directory shows a missing segment, even one whose records compaction could
+// have removed.
+func (b *broker) lacksSegment(i int32, dir string) bool {
+	manifest := b.drives.read(dir + "/dohle-manifest.deleted")
+	for at := 48; at+32 <= len(manifest) && b.corrupted[i] && b.x.histories[i].compacted; at += 32 {
+		base, size := binary.BigEndian.Uint64(manifest[at:]), binary.BigEndian.Uint64(manifest[at+8:])
+		if _, err := b.drives.Stat(fmt.Sprintf("%s/%020d.log", dir, base)); err != nil && size > 0 && int64(base) < b.recoveryPoint(i, dir) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(b.drives.names(dir, "", ".index"), func(name string) bool {
 		_, err := b.drives.Stat(strings.TrimSuffix(name, "index") + "log")
 		return err != nil
@@ -116,15 +126,15 @@ func (b *broker) hidesGap(i int32, image drives, dir string) bool {
 }
 
 // lostItsEpoch reports whether a diverging log could win an election against the one in dir: the committed records were inherited by
-// a leader whose epoch the directory does not have, and a leader in between has written others.
+// a leader whose epoch the directory does not have, and a leader in between has written others, or had fewer.
 func (b *broker) lostItsEpoch(i int32, dir string) bool {
 	h := b.x.histories[i]
 	if h.end() == 0 || h.committed[h.end()-1].epoch >= h.epoch {
 		return false
 	}
 	latest := max(h.committed[h.end()-1].epoch, b.savedEpoch(dir))
-	for at := range h.written {
-		if at.epoch > latest && at.epoch < h.epoch && at.offset < h.end() {
+	for epoch, start := range h.epochStarts {
+		if epoch > latest && epoch < h.epoch && start < h.end() {
 			return true
 		}
 	}

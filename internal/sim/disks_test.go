@@ -224,7 +224,7 @@ func (x *disks) someBrokers(n int) []int32 {
 }
 
 func (x *disks) createTopic(i int32, replicas []int32) {
-	h := &history{compacted: x.rng.IntN(3) == 0, written: map[position]written{}, decided: map[int64]bool{}}
+	h := &history{compacted: x.rng.IntN(3) == 0, written: map[position]written{}, decided: map[int64]bool{}, epochStarts: map[int32]int64{}}
 	t := kmsg.CreateTopicsRequestTopic{Topic: x.parts[i].Topic, NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}}
 	set := func(name, value string) {

@@ -12,17 +12,18 @@ import (
 // history is what the disk simulation knows of one partition, independently of any disk: what clients have written, and
 // which of it a leader has committed. Committed records, which include all acknowledged ones, never change.
 type history struct {
-	topicID   protocol.UUID
-	compacted bool
-	written   map[position]written
-	committed []written      // by offset
-	epoch     int32          // of the last leader that committed a record
-	open      []int64        // producers whose transaction has a committed record and no committed marker
-	decided   map[int64]bool // producers for which a marker has been written, committed or not
-	deleted   int64          // records below it may be deleted
-	forgotten int64          // all replicas have deleted the records below it, and still have the checkpoint that says so
-	givenUp   int64          // the operator has accepted the loss of records below it, which were to be deleted
-	removable []bool         // by offset; see mayBeCompacted
+	topicID     protocol.UUID
+	compacted   bool
+	written     map[position]written
+	committed   []written       // by offset
+	epoch       int32           // of the last leader that committed a record
+	epochStarts map[int32]int64 // log end offset of each leader at its election
+	open        []int64         // producers whose transaction has a committed record and no committed marker
+	decided     map[int64]bool  // producers for which a marker has been written, committed or not
+	deleted     int64           // records below it may be deleted
+	forgotten   int64           // all replicas have deleted the records below it, and still have the checkpoint that says so
+	givenUp     int64           // the operator has accepted the loss of records below it, which were to be deleted
+	removable   []bool          // by offset; see mayBeCompacted
 }
 
 // position identifies a record in all replicas.
