@@ -198,7 +198,7 @@ func (o *segmentOwner) Inspected(seg *segment.Segment, err error) {
 		f.epochs = f.epochs || seg.EpochsConflict()
 		for _, r := range ranges {
 			// An earlier process may have replayed across missing records without noticing them, and written snapshots.
-			if r.Missing() || r.End > l.replayedFrom.Load() && r.First < l.replayedTo.Load() {
+			if r.MayCoverSegment() || r.End > l.replayedFrom.Load() && r.First < l.replayedTo.Load() {
 				f.addStale(r.First, none)
 			}
 		}
@@ -255,23 +255,27 @@ func (l *Log) findMissingMarkers(v *view, offset int64) error {
 	}
 	for j, open, reach := i, true, int64(none); open; j++ {
 		seg := v.part(j)
-		if err := l.confirmAborted(seg.Segment); err != nil || i == active {
+		if err := l.confirmAborted(seg.Segment); err != nil {
 			return err
 		}
-		if j == active {
-			break
+		if j < active {
+			s, beyond, err := seg.Read(seg.End-1, 0, none, false)
+			if !beyond { // if beyond, a read in the gap at the segment's end returns records of a later segment
+				reach = min(reach, seg.End)
+			}
+			if s.Release(); err != nil && !errors.As(err, new(*RangeError)) {
+				return err
+			}
 		}
-		s, beyond, err := seg.Read(seg.End-1, 0, none, false)
-		if !beyond { // if beyond, a read in the gap at the segment's end returns records of a later segment
-			reach = min(reach, seg.End)
-		}
-		if s.Release(); err != nil && !errors.As(err, new(*RangeError)) {
-			return err
-		}
-		if slices.ContainsFunc(seg.Ranges(), Range.Missing) {
+		if slices.ContainsFunc(seg.Ranges(), Range.MayCoverSegment) {
 			if _, err := (*segmentOwner)(l).ReplayAborted(seg.Segment); err != nil { // records which transactions are open at the missing range
 				return err
 			}
+		} else if i == active {
+			return nil
+		}
+		if j == active {
+			break
 		}
 		if known, ok := l.storedSnapshot(seg.End); ok {
 			states := producer.NewStates(known, seg.End)

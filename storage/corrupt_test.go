@@ -293,6 +293,25 @@ func TestAMissingSegmentIsACorruptRange(t *testing.T) {
 	}
 }
 
+func TestACorruptLastBatchDoesNotHideTheAbortsOfAMissingSegment(t *testing.T) {
+	s := newSample(t)
+	for _, missing := range []int{1, 2} {
+		disk := s.clean.Clone()
+		names := filesWith(t, disk, ".log")
+		for _, suffix := range segment.Suffixes {
+			_ = disk.Remove(strings.TrimSuffix(names[missing], ".log") + suffix)
+		}
+		require.NoError(t, disk.Remove(path.Dir(names[0])+"/"+manifestName))
+		before := s.batches[4*missing-4 : 4*missing-1]
+		flipBit(t, disk, names[missing-1], int64(len(slices.Concat(before...))+16), 0)
+		b, l := s.open(t, disk)
+		scrub(b.store)
+		_, err := s.check(l, 0, 1000)
+		require.NoError(t, err, missing)
+		require.NoError(t, s.repair(b, l), missing)
+	}
+}
+
 func TestALogWithAMissingSegmentIsLoadedWhenItsFullDiskHasSpaceAgain(t *testing.T) {
 	s := newSample(t)
 	require.NoError(t, s.clean.Remove(filesWith(t, s.clean, ".log")[1]))

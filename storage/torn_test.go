@@ -63,6 +63,17 @@ func TestAFlippedBitInAnUnflushedBatchIsACorruptRange(t *testing.T) {
 	}
 }
 
+func TestAWrongLengthOrEpochOfTheLastFlushedBatchDoesNotTruncateTheLog(t *testing.T) {
+	image, _ := unflushedLog(t, 3)
+	for bit := range 64 {
+		disk := image.Clone()
+		flipBit(t, disk, firstLog, int64(8+bit/8), bit%8)
+		l := newTestStore(t, disk).open().log()
+		require.EqualValues(t, 12, l.LogEndOffset(), "bit %d", bit)
+		require.Equal(t, []int64{0, 1}, offsetsOf(l.CorruptRanges()), "bit %d", bit)
+	}
+}
+
 func TestACorruptBaseOffsetAfterACorruptBatchDoesNotLengthenTheLog(t *testing.T) {
 	for _, i := range []int{3, 4} {
 		disk, batches := unflushedLog(t, 3)

@@ -188,11 +188,15 @@ func (in *inspection) run() error {
 			return err
 		}
 	}
+	lastEnd := size
+	if in.open && in.pending.endPos > 0 && in.pending.next == in.end { // a range that ends with this batch does not include the unflushed ones
+		lastEnd = in.pending.endPos
+	}
 	in.settle(entry{})
 	switch {
 	case in.bad >= 0 && in.open && in.next >= in.end: // a torn write, which recovery removes
 	case in.bad >= 0:
-		in.close(in.end, size)
+		in.close(in.end, lastEnd)
 	case in.next >= in.end:
 	case in.v.active:
 		return in.wrongEnd(in.next)
@@ -285,6 +289,9 @@ func (in *inspection) close(end, endPos int64) {
 		in.reason = "the disk cannot read the bytes"
 	} else if p, _ := in.file.at(in.bad, record.HeaderSize); endPos-in.bad == record.HeaderSize && bytes.HasPrefix(p, Placeholder()) {
 		in.reason = reasonMissing
+	} else if h := record.Batch(p); endPos == in.v.Size && in.reason != reasonOddEpoch && in.next < end &&
+		(len(h) < record.HeaderSize || h.NextOffset() != end && in.next+int64(h.LastOffsetDelta())+1 != end) {
+		in.reason += reasonMoreOffsets
 	}
 	in.ranges = append(in.ranges, Range{in.next, end, in.bad, endPos, in.reason})
 	in.bad = -1

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/dohle-io/dohle/internal/vfs"
@@ -47,6 +48,11 @@ func (r Range) Offsets() string { return fmt.Sprintf("%d-%d", r.First, r.End-1) 
 // Missing reports whether the range's bytes are missing from the disk. If a whole segment is missing, its indexes may be too.
 func (r Range) Missing() bool { return r.Reason == reasonMissing }
 
+// MayCoverSegment reports whether the range's offsets may include those of a missing segment, whose transaction index is then missing too.
+func (r Range) MayCoverSegment() bool {
+	return r.Missing() || strings.HasSuffix(r.Reason, reasonMoreOffsets)
+}
+
 // Exchanged reports whether the range covers a whole file that does not match the manifest, because it was replaced by
 // another file.
 func (r Range) Exchanged() bool { return r.Reason == reasonExchanged }
@@ -54,6 +60,8 @@ func (r Range) Exchanged() bool { return r.Reason == reasonExchanged }
 const (
 	reasonMissing  = "the records are missing"
 	reasonOddEpoch = "the leader epoch of a batch contradicts leader-epoch-checkpoint"
+
+	reasonMoreOffsets = ", and the records after it are corrupt or missing" // follows another reason
 )
 
 // RangeError is returned for records in a known corrupt range. It wraps a *CorruptError.

@@ -96,9 +96,11 @@ func (v View) recover(point int64, last bool, lastEpoch *int32, skipped func(r R
 		}
 	}
 	var failed error
+	var lastPos, lastEnd int64 // of the last batch whose header was checked
 	check := v.newVerifier(0, -1)
 	below := v.ordered(&failed, func(h record.Batch, at int64) bool {
 		b := h
+		lastPos, lastEnd = at, at+int64(h.Size())
 		if failed = check.follow(&v, h, at); failed == nil && h.IsControl() {
 			b, failed = v.readBatch(f, h, at)
 		}
@@ -142,6 +144,11 @@ func (v View) recover(point int64, last bool, lastEpoch *int32, skipped func(r R
 		if _, failed := errors.AsType[*fs.PathError](bad); failed || bad != nil && seg.tail.End < point { // a read error is not a torn write
 			return nil, bad
 		}
+		if bad != nil && pos == lastEnd && pos > 0 { // only the CRC of the last flushed batch shows that its length is right
+			if err := v.verifyCRC(f, lastPos, lastEnd); err != nil {
+				return nil, err
+			}
+		}
 		if IsNewer(bad) {
 			if whole, err := seg.followsAt(f, pos, fileSize); whole || err != nil {
 				return nil, cmp.Or(err, bad)
@@ -174,6 +181,15 @@ func (v View) recover(point int64, last bool, lastEpoch *int32, skipped func(r R
 	seg.tail.MaxTimestamp, seg.tail.MaxOffset = idx.maxTimestamp, idx.maxOffset
 	seg.unsynced = true
 	return bad, nil
+}
+
+// verifyCRC checks the batch with the bytes [pos, end).
+func (v View) verifyCRC(f vfs.File, pos, end int64) error {
+	b := make(record.Stored, end-pos)
+	if err := ReadFull(f, b, pos); err != nil || b.VerifyCRC() {
+		return err
+	}
+	return v.Corrupt(pos, errChecksum)
 }
 
 // confirm checks the unflushed batch b at pos, which follows a gap or begins a leader epoch, against the next batch, because
