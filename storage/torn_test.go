@@ -74,6 +74,22 @@ func TestAWrongLengthOrEpochOfTheLastFlushedBatchDoesNotTruncateTheLog(t *testin
 	}
 }
 
+func TestACorruptRangeEndsAtAnUnflushedBatchOfANewLeaderEpoch(t *testing.T) {
+	disk := vfs.NewMem()
+	b := newTestStore(t, disk)
+	l := b.open().log()
+	_, err := l.AppendAsLeader(batchOf(2, 3, 1), 0, AppendOptions{})
+	require.NoError(t, err)
+	require.NoError(t, b.store.FlushDirty())
+	_, err = l.AppendAsLeader(batchOf(2, 3, 2), 1, AppendOptions{})
+	require.NoError(t, err)
+	killed := disk.Clone()
+	flipBit(t, killed, firstLog, 8, 0)
+	l = newTestStore(t, killed).open().log()
+	require.EqualValues(t, 4, l.LogEndOffset())
+	require.Equal(t, []int64{0, 1}, offsetsOf(l.CorruptRanges()))
+}
+
 func TestACorruptBaseOffsetAfterACorruptBatchDoesNotLengthenTheLog(t *testing.T) {
 	for _, i := range []int{3, 4} {
 		disk, batches := unflushedLog(t, 3)

@@ -404,7 +404,8 @@ func (in *inspection) search(pos int64, exact bool) (int64, error) {
 
 func (in *inspection) fits(pos int64) (bool, error) {
 	e, _, reason, err := in.headerAt(pos)
-	if err != nil || reason != "" || e.odd || e.next > in.end && !(in.open && e.base == in.end) {
+	unflushed := in.open && e.base == in.end // it may begin a leader epoch that the cache lacks
+	if err != nil || reason != "" || (e.odd || e.next > in.end) && !unflushed {
 		return false, err
 	}
 	if e.endPos < in.v.Size && e.next < in.end {
