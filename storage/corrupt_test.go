@@ -301,7 +301,6 @@ func TestACorruptLastBatchDoesNotHideTheAbortsOfAMissingSegment(t *testing.T) {
 		for _, suffix := range segment.Suffixes {
 			_ = disk.Remove(strings.TrimSuffix(names[missing], ".log") + suffix)
 		}
-		require.NoError(t, disk.Remove(path.Dir(names[0])+"/"+manifestName))
 		before := s.batches[4*missing-4 : 4*missing-1]
 		flipBit(t, disk, names[missing-1], int64(len(slices.Concat(before...))+16), 0)
 		b, l := s.open(t, disk)
