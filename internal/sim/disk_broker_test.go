@@ -63,9 +63,10 @@ type process struct {
 	stopBy         int  // event at which a controlled shutdown is given up; 0 = none has begun
 	powerFails     bool // when fs crashes
 	unacknowledged []write
-	tampered       bool                // files have been removed while it runs
-	fragile        [maxPartitions]bool // unflushed records are corrupt: after a crash, recovery may take them for the torn end of the log
-	unlinked       [maxPartitions]bool // it may be writing to files that have been removed
+	tampered       bool                        // files have been removed while it runs
+	fragile        [maxPartitions]bool         // unflushed records are corrupt: after a crash, recovery may take them for the torn end of the log
+	unlinked       [maxPartitions]bool         // it may be writing to files that have been removed
+	withoutDir     [maxPartitions]*storage.Log // the last log whose directory was removed; even an empty one has a file open
 }
 
 // boot starts the process. A start may fail only because of a drive that returns errors.

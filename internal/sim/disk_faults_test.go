@@ -387,6 +387,11 @@ func (b *broker) remove(i int32, name string) bool {
 	must(b.drives.RemoveAll(name))
 	must(b.drives.SyncDir(path.Dir(name)))
 	b.unlinked[i], b.tampered = b.up, b.up
+	for j := range b.partitions {
+		if p := b.replica(j); p != nil && p.Log().Path() == name {
+			b.withoutDir[j] = p.Log()
+		}
+	}
 	return true
 }
 

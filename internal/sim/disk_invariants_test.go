@@ -25,7 +25,7 @@ func (b *broker) watch() {
 		}
 		if _, moving := b.store.Future(b.parts[i]); b.unlinked[i] && !moving {
 			size := b.bytesIn(p.Log().Path())
-			b.unlinked[i] = size == 0 && p.Log().LogEndOffset() > 0 || size != p.Log().Size()
+			b.unlinked[i] = size == 0 && (p.Log().LogEndOffset() > 0 || p.Log() == b.withoutDir[i]) || size != p.Log().Size()
 		}
 		st, at := p.State(), p.Log().Offsets()
 		if st.Role != replica.RoleLeader {

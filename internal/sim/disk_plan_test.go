@@ -96,8 +96,11 @@ func (b *broker) complete(i int32, dir string) bool {
 // lacksSegment reports whether the manifest or an index in a directory shows a missing segment, even one whose records compaction could
 // have removed.
 func (b *broker) lacksSegment(i int32, dir string) bool {
-	manifest := b.drives.read(dir + "/dohle-manifest.deleted")
-	for at := 48; at+32 <= len(manifest) && b.corrupted[i] && b.x.histories[i].compacted; at += 32 {
+	manifest, each := b.drives.read(dir+"/dohle-manifest.deleted"), 32
+	if bytes.HasPrefix(manifest, []byte{0, 0, 0, 1}) { // the version with digests of gaps
+		each = 56
+	}
+	for at := 48; at+each <= len(manifest) && b.corrupted[i] && b.x.histories[i].compacted; at += each {
 		base, size := binary.BigEndian.Uint64(manifest[at:]), binary.BigEndian.Uint64(manifest[at+8:])
 		if _, err := b.drives.Stat(fmt.Sprintf("%s/%020d.log", dir, base)); err != nil && size > 0 && int64(base) < b.recoveryPoint(i, dir) {
 			return true
