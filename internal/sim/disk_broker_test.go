@@ -47,6 +47,7 @@ type broker struct {
 	corrupted [maxPartitions]bool   // a segment was corrupted at some time
 	late      [maxPartitions]bool   // that was during a reassignment, perhaps after the verification
 	moved     [maxPartitions]string // file name of the segment of a compacted log in which a base offset was flipped
+	badTarget [maxPartitions]string // directory of a move that was corrupted; see affected
 }
 
 // process is the state that ends with a broker's process.

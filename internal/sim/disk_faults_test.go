@@ -312,18 +312,21 @@ func (b *broker) corrupt(i int32, name string, at int, change func(rest []byte) 
 	}
 	b.logf("broker %d: %s is corrupted at byte %d", b.id, name, at)
 	b.drives.overwrite(name, change(b.drives.read(name)[at:files[j].bytes]), at)
-	b.noteCorruption(i)
+	b.noteCorruption(i, name)
 	b.fragile[i] = b.fragile[i] || b.up && files[j].end > b.recoveryPoint(i, name)
 	return true
 }
 
-func (b *broker) noteCorruption(i int32) {
+func (b *broker) noteCorruption(i int32, name string) {
 	b.corrupted[i] = true
+	if dir := path.Dir(name); strings.HasSuffix(dir, "-future") {
+		b.badTarget[i] = dir
+	}
 	b.late[i] = b.late[i] || b.x.registration(b.meta.state.Image, i).Reassigning() || b.x.registration(b.x.image(), i).Reassigning()
 }
 
 // affected returns the path below which a broker's replicas stop counting when segments in dir are corrupted. The target
-// of a move is not read again before it replaces its source.
+// of a move may have been verified already, and then replaces its source.
 func affected(dir string) string {
 	if strings.HasSuffix(dir, "-future") {
 		return "/"
@@ -368,7 +371,7 @@ func (b *broker) removeSegment(i int32) bool {
 	if j := slices.IndexFunc(files, func(f segmentFile) bool { return f.name == name }); j+1 < len(files) && files[j+1].base > b.x.histories[i].end() {
 		return false
 	}
-	b.noteCorruption(i)
+	b.noteCorruption(i, name)
 	if b.rng.IntN(2) == 0 {
 		for _, other := range b.drives.names(path.Dir(name), strings.TrimSuffix(path.Base(name), "log"), "") {
 			b.remove(i, other)

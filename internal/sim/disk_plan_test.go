@@ -179,7 +179,8 @@ func (b *broker) epochLooksFlipped(i int32, dir string, files []segmentFile) boo
 	return false
 }
 
-// trusted returns the replicas of partition i whose files count as copies. Those that a reassignment will remove do not.
+// trusted returns the replicas of partition i whose files count as copies. Those that a reassignment will remove do not, nor those
+// that the corrupt target of a move will replace.
 func (x *disks) trusted(i int32) []*broker {
 	p := x.registration(x.meta.state.Image, i)
 	return x.trustedAmong(i, p.Replicas, p.RemovingReplicas)
@@ -187,7 +188,9 @@ func (x *disks) trusted(i int32) []*broker {
 
 func (x *disks) trustedAmong(i int32, replicas, leaving []int32) (list []*broker) {
 	for _, id := range replicas {
-		if b := x.brokers[id-1]; b.suspect[i] == 0 && !slices.Contains(leaving, id) {
+		b := x.brokers[id-1]
+		doomed := b.badTarget[i] != "" && len(b.drives.names(b.badTarget[i], "", ".log")) > 0
+		if b.suspect[i] == 0 && !slices.Contains(leaving, id) && !doomed {
 			list = append(list, b)
 		}
 	}
