@@ -28,6 +28,9 @@ type postponedError struct {
 
 func (e *postponedError) Unwrap() error { return e.error }
 
+// Postponed reports whether the log is intact as far as is known, but waits for disk space to be loaded.
+func (l *Log) Postponed() bool { return errors.As(l.Err(), new(*postponedError)) }
+
 // shortError says that a log ends below its recovery point.
 type shortError struct {
 	CorruptError

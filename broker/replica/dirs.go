@@ -74,6 +74,9 @@ func (u *update) execute(tp protocol.TopicPartition, a lifecycle.Assignment, ser
 		}
 	}
 	logs := store.LogsOf(tp)
+	if i := slices.IndexFunc(logs, (*storage.Log).Postponed); i >= 0 && a.State >= lifecycle.Added && serving == nil && logs[i].TopicID() == a.TopicID {
+		return nil, plan, logs[i].Err() // nothing can be decided before it is loaded
+	}
 	inv := u.inventory(tp, a.TopicID, logs, serving)
 	plan = lifecycle.Decide(inv, a)
 
