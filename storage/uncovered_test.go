@@ -13,6 +13,7 @@ import (
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/protocol/record"
+	"github.com/dohle-io/dohle/storage/logdir"
 	"github.com/dohle-io/dohle/storage/segment"
 )
 
@@ -254,5 +255,14 @@ func TestAFlushSyncsTheDirectoryThatAKilledProcessLeftWithoutSegments(t *testing
 	require.NoError(t, l.Flush(2))
 	for seed := range uint64(20) {
 		require.EqualValues(t, 2, newTestStore(t, disk.CrashClone(rand.New(rand.NewPCG(seed, 0)))).open().log().LogEndOffset(), seed)
+	}
+}
+
+func TestTheMarkerThatAKilledStartHasRemovedDoesNotComeBack(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, s.clean.Remove("/data/"+logdir.CleanShutdownName))
+	s.open(t, s.clean)
+	for seed := range uint64(20) {
+		require.NotContains(t, list(t, s.clean.CrashClone(rand.New(rand.NewPCG(seed, 0))), "/data"), logdir.CleanShutdownName)
 	}
 }

@@ -65,12 +65,13 @@ func topicEntry(id protocol.UUID) protocol.TopicPartition {
 }
 
 func shutdownEntry(brokerEpoch int64) protocol.TopicPartition {
-	return protocol.TopicPartition{Topic: fmt.Sprint(ownPrefix, "shutdown.", brokerEpoch)}
+	return protocol.TopicPartition{Topic: fmt.Sprint(shutdownPrefix, brokerEpoch)}
 }
 
 const (
-	ownPrefix   = "__dohle_"
-	topicPrefix = ownPrefix + "topic."
+	ownPrefix      = "__dohle_"
+	topicPrefix    = ownPrefix + "topic."
+	shutdownPrefix = ownPrefix + "shutdown."
 )
 
 func checksumLine(before []byte) []byte {

@@ -69,6 +69,13 @@ func (d *Dir) Scan() (c Contents, err error) {
 		d.o.Log.Warn().Str("dir", d.path).Msg("checkpoints do not match the last clean shutdown; treating it as unclean")
 		c.Clean, c.BrokerEpoch = false, -1
 	}
+	// A process that was killed while it started may have removed the marker without an fsync. After a power failure the marker
+	// would be back, and still match the checkpoint.
+	if points := files[RecoveryPoints]; !c.Clean && points != nil && (!verified[RecoveryPoints] || hasShutdownEntry(points)) {
+		if err := d.o.FS.SyncDir(d.path); err != nil {
+			return c, err
+		}
+	}
 	if files[RecoveryPoints] == nil { // nothing shows whether logs are missing
 		c.BrokerEpoch = -1
 	}
@@ -126,6 +133,15 @@ func (d *Dir) Scan() (c Contents, err error) {
 		}
 	}
 	return c, nil
+}
+
+func hasShutdownEntry(points Offsets) bool {
+	for tp := range points {
+		if strings.HasPrefix(tp.Topic, shutdownPrefix) {
+			return true
+		}
+	}
+	return false
 }
 
 func topicsOf(starts Offsets) map[protocol.UUID]bool {
