@@ -150,6 +150,25 @@ func (m *manifest) expect(list []*segment.Segment) {
 	}
 }
 
+// closeExchanged handles a last segment that the manifest lists as closed, with other content: it may be the file of a later segment
+// under a wrong name. It adds an empty segment in place of the missing successor, so that the segment stays closed and is found corrupt.
+func (l *Log) closeExchanged(list []*segment.Segment, m *manifest) ([]*segment.Segment, error) {
+	last := list[len(list)-1]
+	i := slices.IndexFunc(m.segments, func(s segment.Summary) bool { return s.Base == last.Base() })
+	if i < 0 || i == len(m.segments)-1 || m.segments[i].FirstCRC == segment.Unknown || last.Tail().Size <= record.HeaderSize ||
+		last.Sealed().BeginsWith(m.segments[i]) {
+		return list, nil
+	}
+	next := m.segments[i+1].Base
+	if err := vfs.WriteFile(l.fs(), l.file(segment.Name(next, segment.LogSuffix)), nil, true); err != nil {
+		return nil, err
+	}
+	last.SetEnd(next)
+	l.unsynced = entriesChanged
+	l.changeFaults(func(f *faults) { f.segments = append(f.segments, last.Base()) })
+	return append(list, segment.Existing(l.home(), next, 0, l.jitter(), false)), nil
+}
+
 // loadManifest reads the manifest. It removes the manifest if it is invalid or stale, and removes a producer snapshot that
 // does not match it.
 func (l *Log) loadManifest(s loadState, files map[string]int64) (manifest, error) {

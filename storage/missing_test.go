@@ -133,3 +133,20 @@ func TestAVerificationNoticesARemovedFileThatIsStillOpen(t *testing.T) {
 		require.True(t, l.Err() != nil || len(l.CorruptRanges()) > 0, "segment %d", i)
 	}
 }
+
+func TestALaterSegmentUnderTheNameOfAnEarlierOneIsNoGap(t *testing.T) {
+	s := newSample(t)
+	for _, disk := range []*vfs.Mem{s.clean, s.crashed} {
+		logs := filesWith(t, disk, ".log")
+		require.NoError(t, disk.Rename(logs[2], logs[1]))
+		for _, suffix := range segment.Suffixes {
+			_ = disk.Remove(strings.TrimSuffix(logs[2], ".log") + suffix)
+		}
+		_, l := s.open(t, disk)
+		first, end := s.batches[4].BaseOffset(), s.batches[8].BaseOffset()
+		require.NoError(t, l.Err())
+		require.Equal(t, offsetsOf([]Range{{First: first, End: end}}), offsetsOf(l.CorruptRanges()))
+		require.Equal(t, end, l.LogEndOffset())
+		require.EqualValues(t, s.end, l.Loss())
+	}
+}

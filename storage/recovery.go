@@ -112,6 +112,9 @@ func (l *Log) load(s loadState) error {
 		// A power failure cannot take the first file and leave later ones, so its placeholder is no torn write.
 		s.recoveryPoint = max(s.recoveryPoint, d.segments[1].Base())
 	}
+	if d.segments, err = l.closeExchanged(d.segments, &m); err != nil {
+		return err
+	}
 	m.expect(d.segments)
 	d.start = max(s.logStart, d.segments[0].Base())
 	if s.clean {

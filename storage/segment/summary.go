@@ -79,6 +79,12 @@ func (v View) readFirstCRC() (int64, error) {
 	return int64(beUint32(crc[:])), err
 }
 
+// BeginsWith reports whether the first batch has the CRC of s, or that cannot be determined.
+func (v View) BeginsWith(s Summary) bool {
+	crc, err := v.readFirstCRC()
+	return err != nil || crc == s.FirstCRC
+}
+
 // Resized reports whether the log file has another size than its summary. A view from before the segment was rolled and
 // summarized may be shorter.
 func (v View) Resized() bool {
