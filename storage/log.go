@@ -50,9 +50,9 @@ type Log struct {
 	at      atomic.Pointer[location] // changed with files and mu held
 	topicID atomic.Pointer[protocol.UUID]
 	failed  atomic.Pointer[error] // why every call is rejected: unreadable or closed
-	future  atomic.Bool           // see IsFuture
 
 	cfg        atomic.Pointer[LogConfig]
+	future     atomic.Bool // see IsFuture
 	configured atomic.Bool // cfg is the topic's real config; until then, retention and compaction skip the log
 
 	cleanRejectedMs   atomic.Int64 // when the last cleaner pass ran out of disk space; 0 after a successful pass
@@ -62,8 +62,8 @@ type Log struct {
 	caughtUp caughtUp
 
 	faults                   atomic.Pointer[faults] // nil if there are none; this and the next three fields change under faultsMu
-	faultsUnsaved            atomic.Bool            // their file is not current
 	replayedFrom, replayedTo atomic.Int64           // see replaying
+	faultsUnsaved            atomic.Bool            // the file of the faults is not current
 	quarantined              atomic.Bool            // the directory may have quarantined files
 
 	// files is held by any operation that writes, renames or removes the log's files: flush, truncation, retention, the
@@ -74,8 +74,8 @@ type Log struct {
 	syncedCuts    atomic.Int64 // view.cuts at the last flush; segment removals up to then are durable
 	writtenEpochs epochs       // the contents of leader-epoch-checkpoint
 	unwritten     atomic.Bool  // the last flush ran out of space for some files
+	startUnsaved  bool         // IncrementLogStartOffset ran out of space for the checkpoint
 	manifest      manifestState
-	startUnsaved  bool // IncrementLogStartOffset ran out of space for the checkpoint
 
 	epochsMu    sync.Mutex  // held while leader-epoch-checkpoint is written; taken after files and mu
 	epochsAhead atomic.Bool // the file differs from writtenEpochs, so the next flush must write it

@@ -42,7 +42,7 @@ func identifySnapshot(offset int64, content []byte) snapshotID {
 type manifestState struct {
 	exists   bool
 	written  []*segment.Segment // the segments that the file describes; nil if the file must be rewritten
-	gaps     segment.Gaps       // of the last of them, as written
+	gaps     uint64             // digest of the gaps of the last of them, as written
 	snapshot snapshotID
 }
 
@@ -272,7 +272,7 @@ func (l *Log) replaceManifest(without *segment.Segment, sync bool) error {
 		m.segments = append(m.segments, s)
 	}
 	err := vfs.WriteFileAtomic(l.fs(), l.file(manifestName), m.encode(l.TopicID(), l.tp.Partition), sync)
-	l.manifest.gaps = m.segments[len(m.segments)-1].Gaps
+	l.manifest.gaps = m.segments[len(m.segments)-1].Gaps.Sum
 	if l.manifest.exists, l.manifest.written = true, v.segments; vfs.NoSpace(err) {
 		l.manifest.written = nil
 	}
@@ -285,7 +285,7 @@ func (l *Log) flushManifest(w *flushWork, sync bool) error {
 	if n := len(w.snapshots); n > 0 {
 		l.manifest.snapshot = identifySnapshot(w.snapshots[n-1].offset, w.snapshots[n-1].bytes)
 	} else if was, v := l.manifest.written, l.view.Load(); !w.closing && len(was) > 0 && v.sameSegments(&view{segments: was}) &&
-		v.active().Gaps() == l.manifest.gaps {
+		v.active().Gaps().Sum == l.manifest.gaps {
 		return nil
 	}
 	err := l.replaceManifest(nil, sync)
