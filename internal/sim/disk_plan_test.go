@@ -189,7 +189,7 @@ func (x *disks) trusted(i int32) []*broker {
 func (x *disks) trustedAmong(i int32, replicas, leaving []int32) (list []*broker) {
 	for _, id := range replicas {
 		b := x.brokers[id-1]
-		doomed := b.badTarget[i] != "" && len(b.drives.names(b.badTarget[i], "", ".log")) > 0
+		doomed := b.badTarget[i] != "" && b.drives.at(b.badTarget[i]) != nil && len(b.drives.names(b.badTarget[i], "", ".log")) > 0
 		if b.suspect[i] == 0 && !slices.Contains(leaving, id) && !doomed {
 			list = append(list, b)
 		}
