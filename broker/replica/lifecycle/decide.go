@@ -161,7 +161,7 @@ func (s situation) action(c, best *Log, plan Plan) Action {
 		return Quarantine
 	case c == best:
 		return Use
-	case c.Future && !best.Future && !slices.Contains(plan.Logs, Resume):
+	case c.Future && !best.Future && c.TopicID == s.TopicID && !slices.Contains(plan.Logs, Resume):
 		return Resume
 	case complete && best.Future && c.LastEpoch == best.LastEpoch: // the source of a finished move
 		return Delete

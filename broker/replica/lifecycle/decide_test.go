@@ -100,7 +100,7 @@ func violation(inv Inventory, a Assignment, p Plan) string {
 	for i, c := range inv.Logs {
 		action, readable := p.Logs[i], inv.Dirs[c.Dir].Online && c.Health != Unreadable
 		switch {
-		case action == Use && (c.TopicID == theirs || !readable), action == Resume && (c.TopicID == theirs || !readable || !c.Future):
+		case action == Use && (c.TopicID == theirs || !readable), action == Resume && (c.TopicID != a.TopicID || !readable || !c.Future):
 			return "only a readable log of the topic is used"
 		case action == Use && complete && (c.Health != Intact || inv.Missing > c.End):
 			return "a log that lacks records is not complete"
