@@ -27,6 +27,7 @@ func (b *broker) watch() {
 			size := b.bytesIn(p.Log().Path())
 			b.unlinked[i] = size == 0 && (p.Log().LogEndOffset() > 0 || p.Log() == b.withoutDir[i]) || size != p.Log().Size()
 		}
+		b.tampered = b.tampered || b.cutCorruptRange(i, p)
 		st, at := p.State(), p.Log().Offsets()
 		if st.Role != replica.RoleLeader {
 			continue
@@ -43,6 +44,12 @@ func (b *broker) watch() {
 		}
 	}
 	b.acknowledge()
+}
+
+// cutCorruptRange reports whether a truncation has just removed a whole corrupt range, and the log is out of service for that. The
+// controller cannot know yet, as with files that are removed while the broker runs.
+func (b *broker) cutCorruptRange(i int32, p *replica.Partition) bool {
+	return b.corrupted[i] && p.Log().Loss() > 0 && p.Log().Err() != nil && p.Log().Dir().Online()
 }
 
 // reaches reports whether a replica's log goes up to the last committed record. If the replica knows that this record is corrupt,
@@ -85,7 +92,7 @@ func (x *disks) candidatesAreComplete(i int32) {
 			b, known := x.brokers[id-1], img.Brokers.Get(id)
 			dir, _ := p.Directory(id)
 			q := b.replica(i)
-			if q == nil || known.Fenced || known.Epoch != b.epoch || !known.HasOnlineDir(dir) || b.unlinked[i] || b.tampered && q.Incomplete() {
+			if q == nil || known.Fenced || known.Epoch != b.epoch || !known.HasOnlineDir(dir) || b.unlinked[i] || b.tampered && q.Incomplete() || b.cutCorruptRange(i, q) {
 				continue
 			}
 			h := x.histories[i]
