@@ -62,3 +62,16 @@ func TestStoresOfAContainerAreMounted(t *testing.T) {
 	_, _, err = LoadFrom(Sources{FS: disk, Environ: append(environ, "KAFKA_SSL_KEY_CREDENTIALS=none"), Container: true})
 	require.ErrorContains(t, err, "KAFKA_SSL_KEY_CREDENTIALS: open /etc/kafka/secrets/none")
 }
+
+func TestAMapMayEndWithCommas(t *testing.T) {
+	for _, protocols := range []string{"EXT:PLAINTEXT,CONTROLLER:PLAINTEXT,", "EXT:PLAINTEXT, ,"} {
+		f, _, err := LoadFrom(Sources{FS: vfs.NewMem(), Container: true, Environ: []string{"KAFKA_LISTENERS=EXT://:9092", "KAFKA_INTER_BROKER_LISTENER_NAME=EXT",
+			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=" + protocols, "KAFKA_MAX_CONNECTIONS_PER_IP_OVERRIDES=127.0.0.1:5,"}})
+		require.NoError(t, err, protocols)
+		protocol, err := f.SecurityProtocol("CONTROLLER")
+		require.NoError(t, err)
+		require.Equal(t, "PLAINTEXT", protocol)
+	}
+	_, err := csvMap("key", "a:b,,c:d")
+	require.ErrorContains(t, err, "begin 0, end -1, length 0")
+}

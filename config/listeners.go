@@ -192,13 +192,13 @@ func isSecured(protocol string) bool {
 	return protocol == "SSL" || protocol == "SASL_SSL" || protocol == "SASL_PLAINTEXT"
 }
 
-// csvMap reads "key:value, key:value"; the last colon of an entry splits it.
+// csvMap reads "key:value, key:value"; the last colon of an entry splits it. As in Kafka, commas at the end are ignored.
 func csvMap(name, text string) ([][2]string, error) {
 	if text == "" {
 		return nil, nil
 	}
 	var out [][2]string
-	for _, s := range splitList(text) {
+	for _, s := range mapEntries(text) {
 		i := strings.LastIndex(s, ":")
 		if i < 0 {
 			return nil, invalid("Error parsing configuration property '" + name + "': begin 0, end -1, length " + strconv.Itoa(len(s)))
@@ -207,6 +207,8 @@ func csvMap(name, text string) ([][2]string, error) {
 	}
 	return out, nil
 }
+
+func mapEntries(text string) []string { return splitList(strings.TrimRight(text, ", \t\n\v\f\r")) }
 
 func parseListeners(list []string, protocols map[string]string, distinctPorts bool) ([]Listener, error) {
 	shown := "[" + strings.Join(list, ", ") + "]"

@@ -45,7 +45,7 @@ func (o OwnListeners) secure(values map[string]string) error {
 		}
 		o.addUser(f, open)
 	}
-	entries := splitList(ListenerSecurityProtocolMap.Get(f))
+	entries := mapEntries(ListenerSecurityProtocolMap.Get(f))
 	for _, name := range open {
 		entries = append(entries, name+":"+protocol)
 	}
