@@ -50,7 +50,7 @@ var Table = []Tool{
 	{Name: "kafka-storage", Dohle: []string{}},
 	{Name: "kafka-topics", run: topics, failure: "Error while executing topic command : ", options: connection +
 		"create list describe alter delete topic= partitions= replication-factor= config= if-exists if-not-exists exclude-internal " +
-		"under-replicated-partitions unavailable-partitions"},
+		"under-replicated-partitions unavailable-partitions under-min-isr-partitions at-min-isr-partitions topics-with-overrides"},
 }
 
 // Find returns the tool with this name, which may end in .sh; nil if there is none.

@@ -132,19 +132,32 @@ func (c *call) awaitTopic(name string) {
 }
 
 func describeTopic(c *call, t kadm.TopicDetail) error {
-	if !c.has("under-replicated-partitions", "unavailable-partitions") {
+	byMinISR := c.has("under-min-isr-partitions", "at-min-isr-partitions")
+	filtered := byMinISR || c.has("under-replicated-partitions", "unavailable-partitions")
+	var set []string
+	var minISR int
+	if !filtered || byMinISR {
 		configs, err := describeConfigs(c, kmsg.ConfigResourceTypeTopic, t.Topic)
 		if err != nil {
 			return err
 		}
-		var set []string
 		for _, e := range configs {
 			if e.Source != kmsg.ConfigSourceDefaultConfig {
 				set = append(set, e.Name+"="+orNull(e.Value))
 			}
+			if e.Name == "min.insync.replicas" {
+				if minISR, err = strconv.Atoi(orNull(e.Value)); err != nil {
+					return fmt.Errorf("min.insync.replicas of %s: %w", t.Topic, err)
+				}
+			}
 		}
+	}
+	if !filtered && (len(set) > 0 || !c.has("topics-with-overrides")) {
 		c.printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
 			t.Topic, protocol.UUID(t.ID), len(t.Partitions), t.Partitions.NumReplicas(), strings.Join(set, ","))
+	}
+	if c.has("topics-with-overrides") {
+		return nil
 	}
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: t.Topic}}
@@ -155,8 +168,11 @@ func describeTopic(c *call, t kadm.TopicDetail) error {
 		}
 		for _, topic := range resp.Topics {
 			for _, p := range topic.Partitions {
-				selected := c.has("under-replicated-partitions") && len(p.ISR) < len(p.Replicas) || c.has("unavailable-partitions") && p.LeaderID < 0
-				if selected || !c.has("under-replicated-partitions", "unavailable-partitions") {
+				if !filtered ||
+					c.has("under-replicated-partitions") && len(p.ISR) < len(p.Replicas) ||
+					c.has("unavailable-partitions") && p.LeaderID < 0 ||
+					c.has("under-min-isr-partitions") && (p.LeaderID < 0 || len(p.ISR) < minISR) ||
+					c.has("at-min-isr-partitions") && len(p.ISR) == minISR {
 					c.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s\tElr: %s\tLastKnownElr: %s\n", t.Topic, p.Partition,
 						strings.Replace(fmt.Sprint(p.LeaderID), "-1", "none", 1), ids(p.Replicas), ids(p.ISR), ids(p.EligibleLeaderReplicas), ids(p.LastKnownELR))
 				}
