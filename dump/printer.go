@@ -7,6 +7,8 @@ import (
 	"io"
 	"strconv"
 	"time"
+	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -218,7 +220,8 @@ func appendBase64(dst, v []byte) []byte {
 	return append(dst, '"')
 }
 
-// appendJSONText quotes a text for JSON. Bytes that are not UTF-8 become U+FFFD.
+// appendJSONText quotes a text for JSON. Bytes that are not UTF-8 become U+FFFD. Control characters are escaped,
+// including C1 and format characters such as the bidirectional overrides.
 func appendJSONText[T string | []byte](dst []byte, v T) []byte {
 	dst = append(dst, '"')
 	for i := 0; i < len(v); {
@@ -239,7 +242,13 @@ func appendJSONText[T string | []byte](dst []byte, v T) []byte {
 			dst = append(dst, c)
 		default:
 			r, size := utf8.DecodeRuneInString(string(v[i:min(len(v), i+utf8.UTFMax)]))
-			dst = utf8.AppendRune(dst, r)
+			if unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) {
+				for _, unit := range utf16.AppendRune(nil, r) {
+					dst = fmt.Appendf(dst, `\u%04x`, unit)
+				}
+			} else {
+				dst = utf8.AppendRune(dst, r)
+			}
 			i += size
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -126,7 +127,11 @@ func noPartition(topic string, partition int32, count int) error {
 	return fmt.Errorf("topic %s has no partition %d: it has %d, counted from 0", topic, partition, count)
 }
 
-// printJSON prints one object a line. It also escapes the control characters that JSON allows in strings: DEL and C1.
+// IsControl reports whether r controls how text is displayed instead of being displayed: C0, DEL, C1, the line and paragraph
+// separators, and the format characters, such as the bidirectional overrides and the zero-width space.
+func IsControl(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
+
+// printJSON prints one object a line. It also escapes the control characters that JSON allows in strings.
 func printJSON[T any](out io.Writer, list []T) error {
 	var text, escaped strings.Builder
 	enc := json.NewEncoder(&text)
@@ -137,8 +142,10 @@ func printJSON[T any](out io.Writer, list []T) error {
 		}
 	}
 	for _, r := range text.String() {
-		if r != '\n' && unicode.IsControl(r) {
-			fmt.Fprintf(&escaped, `\u%04x`, r)
+		if r != '\n' && IsControl(r) {
+			for _, unit := range utf16.AppendRune(nil, r) {
+				fmt.Fprintf(&escaped, `\u%04x`, unit)
+			}
 		} else {
 			escaped.WriteRune(r)
 		}
