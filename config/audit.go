@@ -1,12 +1,15 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/dohle-io/dohle/internal/vfs"
 )
 
 // An audit holds the findings about the security settings of a valid File.
@@ -47,9 +50,7 @@ func (f *File) audit(given map[string]string, own []string) (a audit) {
 	for _, cause := range causes {
 		a.ineffective = append(a.ineffective, noEffect(cause, keys[cause]...))
 	}
-	if f.java.serverSection && !anyUses(protocols, featureSASL) {
-		a.ineffective = append(a.ineffective, noEffect(noListenerUses(featureSASL), "KafkaServer in "+f.java.JAASFile()))
-	}
+	a.ineffective = append(a.ineffective, f.auditJAASFile(protocols)...)
 	pairs, _ := csvMap(ListenerSecurityProtocolMap.Name(), ListenerSecurityProtocolMap.Get(f)) // the File is valid
 	for _, p := range pairs {
 		if used := protocols[strings.ToUpper(p[0])]; slices.Contains(securityProtocols, used) && !strings.EqualFold(used, p[1]) {
@@ -76,14 +77,102 @@ func (f *File) audit(given map[string]string, own []string) (a audit) {
 	return a
 }
 
+// auditJAASFile returns a finding for each section for brokers that no listener reads, or whose PLAIN users no listener reads.
+func (f *File) auditJAASFile(protocols map[string]string) (findings []Warning) {
+	const shared = "KafkaServer"
+	path, sections := f.java.JAASFile(), f.java.sections
+	if f.java.replaced != "" {
+		findings = append(findings, noEffect(path+" overrides it", "The JAAS file "+f.java.replaced))
+	}
+	readFor := map[string][]string{}    // the mechanisms that read a section
+	overriddenBy := map[string]string{} // a config that is used instead of a section; that of PLAIN, if there is one
+	causes := map[string]string{shared: noListenerUses(featureSASL)}
+	if anyUses(protocols, featureSASL) {
+		causes[shared] = "each SASL listener has a section of its own"
+	}
+	for _, listener := range slices.Sorted(maps.Keys(protocols)) {
+		name, view := strings.ToLower(listener)+"."+shared, ListenerView(f, listener)
+		if !uses(protocols[listener], featureSASL) {
+			causes[name] = "the listener " + listener + " uses " + protocols[listener]
+			continue
+		}
+		if own, exists := sections[name]; !exists || own.empty {
+			causes[name], name = "it is empty", shared
+		}
+		for _, mechanism := range mechanisms {
+			key := listenerPrefix(listener) + mechanism + "." + SASLJaasConfig.Name()
+			switch _, set := f.values[key]; {
+			case !f.usesMechanism(listener, view, mechanism):
+			case !set:
+				readFor[name] = append(readFor[name], mechanism)
+			case overriddenBy[name] == "" || mechanism == "plain":
+				overriddenBy[name] = key
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(sections)) {
+		what, cause := name+" in "+path, cmp.Or(causes[name], "this node reads only "+shared+" and LISTENER."+shared+", with the name of one of its listeners in lower case")
+		key := overriddenBy[name]
+		if len(readFor[name]) > 0 {
+			if !sections[name].plainUsers || slices.Contains(readFor[name], "plain") {
+				continue
+			}
+			what, cause = "The list of users of "+what, "sasl.enabled.mechanisms does not include PLAIN"
+			if !strings.HasSuffix(key, ".plain."+SASLJaasConfig.Name()) {
+				key = ""
+			}
+		}
+		if key != "" {
+			cause = key + " overrides it"
+		}
+		findings = append(findings, noEffect(cause, what))
+	}
+	return findings
+}
+
+// auditMounts returns a finding for each properties file in a container that is not read, and has a setting that the node
+// lacks. It counts as ineffective if that is a security setting, or if the file is unreadable.
+func (l *loader) auditMounts() (a audit) {
+	for _, path := range plausibleFiles {
+		if info, err := l.FS.Stat(path); !l.Container || path == l.Path || err != nil || info.IsDir() {
+			continue
+		}
+		var values map[string]string
+		data, err := vfs.ReadRegularFile(l.FS, path, MaxFileSize)
+		if err == nil {
+			values, _, err = parseProperties(data)
+		}
+		secured := slices.ContainsFunc(slices.Collect(maps.Values((&File{values: values}).protocolsInUse())), isSecured)
+		maps.DeleteFunc(values, func(key, value string) bool {
+			return value == l.given[key] || path == formatFile && key == "log.dirs"
+		})
+		w := noEffect("the node reads only one properties file, "+cmp.Or(l.Path, ContainerFile), path)
+		switch {
+		case err != nil || slices.ContainsFunc(slices.Collect(maps.Keys(values)), func(key string) bool {
+			return isSecuritySetting(key) || secured && definesListeners(key)
+		}):
+			a.ineffective = append(a.ineffective, w)
+		case len(values) > 0:
+			a.advisories = append(a.advisories, w)
+		}
+	}
+	return a
+}
+
+func isSecuritySetting(key string) bool {
+	return asksForSecurity(key) || requires(key) != "" || key == "super.users" || key == "allow.everyone.if.no.acl.found"
+}
+
+func definesListeners(key string) bool {
+	return key == Listeners.Name() || key == ListenerSecurityProtocolMap.Name()
+}
+
 // auditVariables returns a finding for each environment variable that asks for security and does not become a config of f.
 func (l *loader) auditVariables(f *File) (findings []Warning) {
 	for _, key := range slices.Sorted(maps.Keys(l.variables)) {
 		winner := l.variables[key]
 		loser := strings.Replace(winner, "KAFKA_CFG_", "KAFKA_", 1)
-		security := asksForSecurity(key) || requires(key) != "" || key == ListenerSecurityProtocolMap.Name() || key == Listeners.Name() ||
-			key == "allow.everyone.if.no.acl.found"
-		if security && l.environ[loser] != "" && l.environ[loser] != l.environ[winner] {
+		if (isSecuritySetting(key) || definesListeners(key)) && l.environ[loser] != "" && l.environ[loser] != l.environ[winner] {
 			findings = append(findings, noEffect(winner+" overrides it", loser))
 		}
 	}

@@ -206,3 +206,101 @@ func TestWhatBitnamisImageDoesWithAShellIsRejected(t *testing.T) {
 	_, _, err := LoadFrom(Sources{FS: mounted(t, map[string]string{"/docker-entrypoint-initdb.d/acls.sh": ""}), Container: true, Environ: bitnamiNode})
 	require.ErrorContains(t, err, "/docker-entrypoint-initdb.d")
 }
+
+// requireFinding checks that a container starts with a warning that contains want, which is an error with Strict. If want is "",
+// it checks that there is no finding.
+func requireFinding(t *testing.T, want string, files map[string]string, environ ...string) *File {
+	t.Helper()
+	s := Sources{FS: mounted(t, files), Container: true, Environ: environ}
+	f, warnings, err := LoadFrom(s)
+	require.NoError(t, err, want)
+	s.Strict = true
+	_, _, strict := LoadFrom(s)
+	if want == "" {
+		require.NoError(t, strict)
+		return f
+	}
+	require.Error(t, strict, want)
+	require.True(t, slices.ContainsFunc(warnings, func(w Warning) bool { return strings.Contains(w.Message, want) }), "%s: %v", want, warnings)
+	return f
+}
+
+// saslNode returns the variables of a node whose only SASL listener is EXT, followed by more.
+func saslNode(prefix string, more ...string) (environ []string) {
+	for _, v := range []string{"NODE_ID=1", "PROCESS_ROLES=broker,controller", "CONTROLLER_QUORUM_VOTERS=1@localhost:9093",
+		"CONTROLLER_LISTENER_NAMES=CONTROLLER", "LISTENERS=EXT://:9092,CONTROLLER://localhost:9093,INT://localhost:9094", "INTER_BROKER_LISTENER_NAME=INT",
+		"LISTENER_SECURITY_PROTOCOL_MAP=EXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,INT:PLAINTEXT", "SASL_ENABLED_MECHANISMS=PLAIN,SCRAM-SHA-256"} {
+		environ = append(environ, prefix+v)
+	}
+	return append(environ, more...)
+}
+
+const (
+	jaasOption = "KAFKA_OPTS=-Djava.security.auth.login.config=/jaas"
+	jaasUsers  = ` { a.PlainLoginModule required password="}//" user_a="a"; };`
+)
+
+func TestAJAASSectionThatNoListenerReadsIsAFinding(t *testing.T) {
+	const plainLine, scramLine = "KAFKA_LISTENER_NAME_EXT_PLAIN_SASL_JAAS_CONFIG=x", "KAFKA_LISTENER_NAME_EXT_SCRAM___SHA___256_SASL_JAAS_CONFIG=x"
+	for _, c := range []struct {
+		want, more string
+		environ    []string
+	}{
+		{"", "KafkaClient" + jaasUsers + "// int.KafkaServer {};\n/* x.KafkaServer\n{}; */", nil},
+		{"int.KafkaServer in /jaas has no effect: the listener INT uses PLAINTEXT", "int.KafkaServer" + jaasUsers, nil},
+		{"extt.KafkaServer in /jaas has no effect: this node reads only", "extt.KafkaServer" + jaasUsers, nil},
+		{"EXT.KafkaServer in /jaas has no effect: this node reads only", "EXT.KafkaServer" + jaasUsers, nil},
+		{"ext.KafkaServer in /jaas has no effect: it is empty", "ext.KafkaServer {};", nil},
+		{"each SASL listener has a section of its own", "ext.KafkaServer" + jaasUsers, nil},
+		{"listener.name.ext.plain.sasl.jaas.config overrides it", "", []string{plainLine, scramLine}},
+		{"users of KafkaServer in /jaas has no effect: listener.name.ext.plain.sasl.jaas.config overrides it", "", []string{plainLine}},
+		{"does not include PLAIN", "", []string{"KAFKA_LISTENER_NAME_EXT_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256"}},
+		{"", "", []string{scramLine}},
+	} {
+		requireFinding(t, c.want, map[string]string{"/jaas": "KafkaServer" + jaasUsers + c.more}, saslNode("KAFKA_", append(c.environ, jaasOption)...)...)
+	}
+	requireFinding(t, "", map[string]string{"/jaas": "ext.KafkaServer" + jaasUsers}, saslNode("KAFKA_", jaasOption)...)
+}
+
+func TestUnusedUsersOfBitnamisImageAreFindings(t *testing.T) {
+	const own = "/bitnami/kafka/config/kafka_jaas.conf"
+	node := func(more ...string) []string {
+		return saslNode("KAFKA_CFG_", append(more, "KAFKA_CLIENT_PASSWORDS=b")...)
+	}
+	requireFinding(t, "", nil, node("KAFKA_CLIENT_USERS=b")...)
+	for _, name := range []string{"KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD"} {
+		requireFinding(t, name+" has no effect: no ", nil, node(name+"=x")...)
+		_, _, err := LoadFrom(Sources{FS: vfs.NewMem(), Container: true, Environ: []string{name + "=x"}})
+		require.ErrorContains(t, err, "Dohle chose the listeners itself", name)
+	}
+	file := "KafkaServer" + jaasUsers
+	requireFinding(t, "KAFKA_CLIENT_USERS has no effect on PLAIN: its users are those in "+own, map[string]string{own: file}, node("KAFKA_CLIENT_USERS=b")...)
+	requireFinding(t, "those in listener.name.ext.plain.sasl.jaas.config", nil, node("KAFKA_CFG_LISTENER_NAME_EXT_PLAIN_SASL_JAAS_CONFIG=x")...)
+	requireFinding(t, "KafkaServer in /jaas has no effect", map[string]string{"/jaas": file}, node(jaasOption)...)
+	f := requireFinding(t, "The JAAS file /jaas has no effect", map[string]string{"/jaas": file, own: "KafkaServer { other; };"}, node(jaasOption)...)
+	require.Equal(t, own, f.Java().JAASFile())
+	requireFinding(t, "", map[string]string{"/jaas": file, own: file}, saslNode("KAFKA_CFG_", jaasOption, "KAFKA_CFG_LISTENER_NAME_EXT_SASL_ENABLED_MECHANISMS=PLAIN")...)
+}
+
+func TestAMountedPropertiesFileIsReadOrReported(t *testing.T) {
+	read := []string{defaultFile, bitnamiMounted + "/server.properties", bitnamiConfig + "/server.properties"}
+	for _, path := range plausibleFiles {
+		for _, text := range []string{"listeners=SASL_SSL://:9092\ninter.broker.listener.name=SASL_SSL", "authorizer.class.name=" + standardAuthorizer} {
+			f, _, err := LoadFrom(Sources{FS: mounted(t, map[string]string{path: text}), Container: true})
+			if key, _, _ := strings.Cut(text, "="); slices.Contains(read, path) {
+				require.NoError(t, err, path)
+				require.Regexp(t, "SASL_SSL|Authorizer", f.Values()[key], path)
+			} else {
+				require.ErrorContains(t, err, path+" has no effect")
+			}
+			requireFinding(t, path+" has no effect", map[string]string{path: text, ContainerFile: "listeners=PLAINTEXT://:9092"})
+		}
+		_, warnings, err := LoadFrom(Sources{FS: mounted(t, map[string]string{path: "num.partitions=2", ContainerFile: ""}), Container: true, Strict: true})
+		require.NoError(t, err, "no security is lost")
+		require.Len(t, warnings, 1, path)
+	}
+	requireFinding(t, defaultFile+" has no effect", map[string]string{defaultFile: "super.users=User:a"}, "KAFKA_LISTENERS=PLAINTEXT://:9092")
+	_, warnings, err := LoadFrom(Sources{FS: mounted(t, map[string]string{formatFile: "log.dirs=" + ContainerData}), Container: true, Environ: []string{"KAFKA_LOG_DIRS=/data"}})
+	require.NoError(t, err)
+	require.Empty(t, warnings, "the image has this file")
+}

@@ -107,7 +107,7 @@ func (b *bitnami) secure(values map[string]string) (format Format, ineffective [
 		what := featureSASL
 		if strings.HasPrefix(name, "KAFKA_TLS_") || name == "KAFKA_CERTIFICATE_PASSWORD" {
 			what = featureTLS
-		} else if !strings.HasSuffix(name, "_USERS") && !strings.HasSuffix(name, "_USER") {
+		} else if passwordVariable(name) == "" {
 			continue
 		}
 		if !anyUses(protocols, what) && b.variables[name] != "none" {
@@ -177,9 +177,18 @@ func (b *bitnami) addCertificates(values, protocols map[string]string) error {
 	return nil
 }
 
+// passwordVariable returns the variable with the passwords that belong to a variable with users or passwords; "" for any other.
+func passwordVariable(name string) string {
+	switch name = strings.Replace(name, "_USER", "_PASSWORD", 1); name {
+	case "KAFKA_CLIENT_PASSWORDS", "KAFKA_CONTROLLER_PASSWORD", "KAFKA_INTER_BROKER_PASSWORD":
+		return name
+	}
+	return ""
+}
+
 // addUsers writes the JAAS lines of the SASL listeners, unless a JAAS file is mounted. It returns the SCRAM credentials, and
-// a finding for each password that was left at the image's default.
-func (b *bitnami) addUsers(f *File, protocols map[string]string) (scram []string, public []Warning, err error) {
+// a finding for each password that was left at the image's default and each variable with users that is not used.
+func (b *bitnami) addUsers(f *File, protocols map[string]string) (scram []string, findings []Warning, err error) {
 	list := func(name, otherwise string) []string {
 		return strings.FieldsFunc(cmp.Or(b.variables[name], otherwise), func(r rune) bool { return strings.ContainsRune(",; ", r) })
 	}
@@ -193,8 +202,10 @@ func (b *bitnami) addUsers(f *File, protocols map[string]string) (scram []string
 	}
 	setDefault(f.values, "sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
 	inter, _ := f.InterBrokerListener() // validate reports the error
-	jaasFile := b.find("kafka_jaas.conf") != ""
-	defaults := map[string]bool{}       // variables whose default is in use
+	jaasFile := b.find("kafka_jaas.conf")
+	plain := map[string]bool{}          // variables whose users PLAIN accepts on some listener
+	replacedBy := map[string]string{}   // by variable: what has the users of PLAIN instead on some listener
+	defaults := map[string]bool{}       // for each variable in use, whether it has its default
 	credentials := map[string]account{} // by mechanism and user
 	for _, listener := range slices.Sorted(maps.Keys(protocols)) {
 		if !uses(protocols[listener], featureSASL) {
@@ -219,10 +230,21 @@ func (b *bitnami) addUsers(f *File, protocols map[string]string) (scram []string
 			key := listenerPrefix(listener) + strings.ToLower(mechanism) + ".sasl.jaas.config"
 			_, set := f.values[key]
 			isScram := strings.HasPrefix(mechanism, "SCRAM-")
-			if !isScram && (mechanism != "PLAIN" || set || jaasFile) {
+			if mechanism == "PLAIN" {
+				for variable := range users {
+					if set {
+						replacedBy[variable] = key
+					} else if jaasFile != "" {
+						replacedBy[variable] = jaasFile
+					} else {
+						plain[variable] = true
+					}
+				}
+			}
+			if !isScram && (mechanism != "PLAIN" || set || jaasFile != "") {
 				continue
 			}
-			if !jaasFile {
+			if jaasFile == "" {
 				setDefault(f.values, key, jaasLine(mechanism, own, all...))
 			}
 			for variable := range users {
@@ -240,8 +262,20 @@ func (b *bitnami) addUsers(f *File, protocols map[string]string) (scram []string
 	}
 	for _, variable := range slices.Sorted(maps.Keys(defaults)) {
 		if defaults[variable] {
-			public = append(public, Warning{variable, variable + " is not set: anybody can authenticate with the default password of Bitnami's image."})
+			findings = append(findings, Warning{variable, variable + " is not set: anybody can authenticate with the default password of Bitnami's image."})
 		}
 	}
-	return scram, public, nil
+	for _, name := range slices.Sorted(maps.Keys(b.variables)) {
+		variable := passwordVariable(name)
+		if _, used := defaults[variable]; variable == "" || plain[variable] {
+			continue
+		} else if other := replacedBy[variable]; other != "" {
+			findings = append(findings, Warning{name, name + " has no effect on PLAIN: its users are those in " + other + "."})
+		} else if !used {
+			listener := map[string]string{"KAFKA_CLIENT_PASSWORDS": "client", "KAFKA_CONTROLLER_PASSWORD": "controller",
+				"KAFKA_INTER_BROKER_PASSWORD": "inter-broker"}[variable]
+			findings = append(findings, noEffect("no "+listener+" listener is configured for SASL with PLAIN or SCRAM (see listener.security.protocol.map)", name))
+		}
+	}
+	return scram, findings, nil
 }

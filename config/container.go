@@ -17,7 +17,21 @@ const (
 	ContainerFile = "/mnt/shared/config/server.properties" // a mounted configuration; environment variables override it
 	ContainerData = "/var/lib/kafka/data"                  // the volume of the log directory
 	secretsDir    = "/etc/kafka/secrets/"                  // mounted stores and the files with their passwords
+	defaultFile   = "/etc/kafka/docker/server.properties"  // read if there is neither ContainerFile nor a variable that sets a config
 )
+
+// formatFile is where Confluent's image writes its configuration. In Dohle's image it has only log.dirs, for kafka-storage.
+const formatFile = "/etc/kafka/kafka.properties"
+
+// plausibleFiles are the paths at which users of the Apache, Confluent and Bitnami images mount a broker's configuration. Those
+// images ignore or overwrite most of them.
+var plausibleFiles = []string{defaultFile, formatFile, "/etc/dohle/server.properties",
+	"/mnt/shared/config/kraft/server.properties", "/mnt/shared/config/kafka.properties",
+	"/mnt/shared/config/broker.properties", "/mnt/shared/config/controller.properties",
+	"/etc/kafka/server.properties", "/etc/kafka/kraft/server.properties",
+	"/opt/kafka/config/server.properties", "/opt/kafka/config/kraft/server.properties",
+	bitnamiMounted + "/server.properties", bitnamiMounted + "/kraft/server.properties", "/bitnami/kafka/conf/server.properties",
+	bitnamiConfig + "/server.properties", bitnamiConfig + "/kraft/server.properties", "/opt/bitnami/kafka/conf/server.properties"}
 
 // Format holds the options for formatting an empty volume that a container's variables imply, apart from CLUSTER_ID and
 // STORAGE_FORMAT_ARGS. The fields correspond to flags of kafka-storage format.
@@ -40,6 +54,10 @@ func (l *loader) detectImage() (err error) {
 		l.Path = ContainerFile
 	} else if l.bitnami != nil {
 		l.Path = l.bitnami.find("server.properties")
+	} else if configs, _ := parseEnviron(l.Environ); len(configs) == 0 {
+		if _, err := l.FS.Stat(defaultFile); err == nil {
+			l.Path = defaultFile
+		}
 	}
 	return nil
 }

@@ -231,8 +231,8 @@ func (l *loader) build() (*File, error) {
 		jaasFile = l.bitnami.find("kafka_jaas.conf")
 	}
 	f.java, f.format = javaProperties(l.environ, jaasFile, l.FS), l.format
-	findings := f.audit(l.given, l.Own.Internal)
-	ineffective := slices.Concat(l.ineffective, l.auditVariables(f), findings.ineffective)
+	findings, mounts := f.audit(l.given, l.Own.Internal), l.auditMounts()
+	ineffective := slices.Concat(mounts.ineffective, l.ineffective, l.auditVariables(f), findings.ineffective)
 	if l.Strict && len(ineffective) > 0 {
 		return nil, invalid(ineffective[0].Message)
 	}
@@ -243,7 +243,7 @@ func (l *loader) build() (*File, error) {
 				"less security than was configured: set listeners, or remove the setting.")
 		}
 	}
-	l.warnings = slices.Concat(l.warnings, ineffective, findings.advisories)
+	l.warnings = slices.Concat(l.warnings, ineffective, mounts.advisories, findings.advisories)
 	return f, nil
 }
 

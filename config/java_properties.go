@@ -1,8 +1,9 @@
 package config
 
 import (
-	"bytes"
+	"crypto/sha256"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,8 +13,15 @@ import (
 // JavaProperties are the system properties (-Dname=value) that Apache Kafka would get from the environment. The zero value
 // has none.
 type JavaProperties struct {
-	values        map[string]string
-	serverSection bool // the JAAS file has a section for brokers
+	values   map[string]string
+	sections map[string]jaasSection // the JAAS file's sections for brokers, by name
+	replaced string                 // a JAAS file with other sections for brokers that an option names, and that is overridden
+}
+
+// A jaasSection is what the audit needs to know about a section of a JAAS file. It holds no passwords.
+type jaasSection struct {
+	empty, plainUsers bool
+	digest            [sha256.Size]byte
 }
 
 // The system properties that have an effect.
@@ -43,12 +51,9 @@ func (p JavaProperties) JAASFile() string {
 	return strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(p.values[JavaJAASFile], "="), "file://"), "file:")
 }
 
-// javaProperties parses the -D options in variables. jaasFile is the default JAAS file, used if no option names one; "" = none.
+// javaProperties parses the -D options in variables. jaasFile, unless it is "", overrides the JAAS file that they name.
 func javaProperties(variables map[string]string, jaasFile string, disk vfs.FS) JavaProperties {
 	p := JavaProperties{values: map[string]string{}}
-	if jaasFile != "" {
-		p.values[JavaJAASFile] = jaasFile
-	}
 	for _, variable := range javaVariables {
 		for _, option := range strings.Fields(variables[variable]) {
 			if property, ok := strings.CutPrefix(strings.Trim(option, `"'`), "-D"); ok {
@@ -57,11 +62,41 @@ func javaProperties(variables map[string]string, jaasFile string, disk vfs.FS) J
 			}
 		}
 	}
-	if path := p.JAASFile(); path != "" {
-		text, _ := vfs.ReadRegularFile(disk, path, MaxFileSize) // as in Kafka, only a SASL listener that needs the file fails without it
-		p.serverSection = bytes.Contains(text, []byte("KafkaServer"))
+	p.sections = serverSections(disk, p.JAASFile())
+	if jaasFile != "" {
+		sections := serverSections(disk, jaasFile)
+		if len(p.sections) > 0 && !maps.Equal(p.sections, sections) {
+			p.replaced = p.JAASFile()
+		}
+		p.values[JavaJAASFile], p.sections = jaasFile, sections
 	}
 	return p
+}
+
+var (
+	jaasStringOrComment = regexp.MustCompile(`"(?:\\.|[^"\\])*"|//.*|/\*(?s:.*?)\*/`)
+	jaasServerSection   = regexp.MustCompile(`(?i)([^\s";{}]*KafkaServer)"?\s*\{([^}]*)`)
+	jaasPlainUser       = regexp.MustCompile(`\s"?user_[^\s=]*\s*=`)
+)
+
+// serverSections returns the sections of a JAAS file that are meant for brokers, by name. It only serves the
+// audit: as in Kafka, a missing or malformed file is an error only for a SASL listener that needs it.
+func serverSections(disk vfs.FS, path string) map[string]jaasSection {
+	if path == "" {
+		return nil
+	}
+	data, _ := vfs.ReadRegularFile(disk, path, MaxFileSize)
+	text := jaasStringOrComment.ReplaceAllStringFunc(string(data), func(s string) string {
+		if s[0] == '/' {
+			return " "
+		}
+		return strings.NewReplacer("{", "(", "}", ")").Replace(s)
+	})
+	sections := map[string]jaasSection{}
+	for _, m := range jaasServerSection.FindAllStringSubmatch(text, -1) {
+		sections[m[1]] = jaasSection{strings.TrimSpace(m[2]) == "", jaasPlainUser.MatchString(m[2]), sha256.Sum256([]byte(m[2]))}
+	}
+	return sections
 }
 
 // unsupported lists the properties that restrict TLS or authentication in Java and do nothing in Dohle; sorted.

@@ -3,10 +3,12 @@ package dev_test
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -33,7 +35,8 @@ import (
 type setup struct {
 	command  string // serve, dev, container; bitnami is container with KAFKA_CFG_*
 	settings map[string]string
-	user     bool // dev --user
+	user     bool   // dev --user
+	file     string // container: the settings are in a file that is mounted here, not in variables
 
 	open           []string // the listeners that the settings leave to anonymous clients
 	authentication bool     // some setting asks for it
@@ -94,6 +97,16 @@ func (s setup) load() (o broker.Options, warnings []config.Warning, err error) {
 		variables = append(variables, prefix+strings.ToUpper(strings.ReplaceAll(key, ".", "_"))+"="+value)
 	}
 	o = broker.Options{FS: vfs.NewMem(), FormatEmpty: true}
+	if s.file != "" {
+		var text string
+		for _, line := range lines {
+			text += strings.ReplaceAll(line, "\n", `\n`) + "\n"
+		}
+		if err := errors.Join(o.FS.MkdirAll(path.Dir(s.file)), vfs.WriteFile(o.FS, s.file, []byte(text), false)); err != nil {
+			panic(err)
+		}
+		variables = nil
+	}
 	base := map[string]string{"log.dirs": "/data", "controller.quorum.bootstrap.servers": "localhost:9093", "process.roles": "broker,controller", "node.id": "1",
 		"controller.listener.names": "CONTROLLER", "listeners": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"}
 	switch s.command {
@@ -122,8 +135,16 @@ func TestNoAnonymousClientGetsAroundTheSettings(t *testing.T) {
 	key, certificate, err := authority.Issue("broker")
 	require.NoError(t, err)
 	probed := map[string]int{}
-	for seed := range uint64(300) {
+	mounts := []string{config.ContainerFile, "/etc/kafka/docker/server.properties", "/etc/kafka/server.properties", "/etc/kafka/kafka.properties",
+		"/opt/kafka/config/server.properties", "/bitnami/kafka/config/server.properties", "/bitnami/kafka/config/kraft/server.properties"}
+	for seed := range uint64(500) {
 		s := generateSetup(rand.New(rand.NewPCG(seed, 0)), key, certificate)
+		if seed >= 300 {
+			if s.command != "container" {
+				continue
+			}
+			s.file = mounts[seed%uint64(len(mounts))]
+		}
 		o, warnings, err := s.load()
 		if err != nil || len(warnings) > 0 || !s.authentication && !s.authorization {
 			continue
