@@ -10,6 +10,7 @@ import (
 
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol/record"
+	"github.com/dohle-io/dohle/storage/logdir"
 	"github.com/dohle-io/dohle/storage/segment"
 )
 
@@ -116,6 +117,23 @@ func TestASegmentFromBeforeACompactionIsAcceptedWithoutTheManifest(t *testing.T)
 	require.NoError(t, err)
 	require.Equal(t, s.bytes(0, 8), got)
 	require.Empty(t, b.store.Unsettled())
+}
+
+func TestAMissingCompactedSegmentIsNoticedWithoutRecoveryPoints(t *testing.T) {
+	s := newSample(t)
+	s.cfg.Compact, s.cfg.RetentionMs = true, -1
+	b, l := s.open(t, s.clean)
+	require.True(t, b.store.CleanOne(t.Context(), DefaultCleanerConfig()))
+	require.NoError(t, b.store.FlushDirty())
+	disk := s.clean.Clone()
+	require.NoError(t, disk.Remove("/data/"+logdir.RecoveryPoints.Name()))
+	second := l.view.Load().part(1)
+	for _, suffix := range segment.Suffixes {
+		_ = disk.Remove(l.file(segment.Name(second.Base(), suffix)))
+	}
+	_, l = s.open(t, disk)
+	require.Equal(t, offsetsOf([]Range{{First: 8, End: 15}}), offsetsOf(l.CorruptRanges()))
+	require.Equal(t, s.end, l.LogEndOffset())
 }
 
 func TestAMissingOrOlderManifestIsRebuilt(t *testing.T) {

@@ -70,6 +70,10 @@ func (l *Log) load(s loadState) error {
 			"belongs to an earlier topic with the same name")
 		s.logStart, s.knownStart = 0, false
 	}
+	if _, own := files[manifestName]; own && s.holes && !s.clean { // the recovery point is lost, but Dohle compacts only flushed records
+		cleaned, _ := l.Dir().CleanedTo(l.tp)
+		s.recoveryPoint = max(s.recoveryPoint, cleaned)
+	}
 	var m manifest
 	if l.repairable() {
 		if m, err = l.loadManifest(s, files); err != nil {
