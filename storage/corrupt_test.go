@@ -557,6 +557,17 @@ func TestRecordsThatAreBackWithoutALogStartHaveTheirLeaderEpochs(t *testing.T) {
 	}
 }
 
+func TestARepairBringsBackTheLeaderEpochsOfAMissingFirstSegment(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, errors.Join(s.crashed.Remove(filesWith(t, s.crashed, ".log")[0]), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
+	b, l := s.open(t, s.crashed)
+	require.NoError(t, s.repair(b, l))
+	for _, batch := range s.batches {
+		epoch, _ := l.EpochForOffset(batch.BaseOffset())
+		require.Equal(t, batch.PartitionLeaderEpoch(), epoch)
+	}
+}
+
 func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 	s := newSample(t)
 	flipBit(t, s.clean, filesWith(t, s.clean, ".log")[0], int64(len(s.batches[0]))+6, 0)

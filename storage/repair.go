@@ -182,7 +182,7 @@ func (l *Log) filled(p Patch) (Patch, error) {
 		if !e.VerifyCRC() || h.BaseOffset() < next || h.NextOffset() <= h.BaseOffset() || h.NextOffset() > p.End {
 			return p, fmt.Errorf("the batch at offset %d does not fit into [%d, %d): %w", h.BaseOffset(), next, p.End, kerr.CorruptMessage)
 		}
-		if cached, _ := l.view.Load().epochs.at(h.LastOffset()); e.Magic() == 2 && cached >= 0 && cached != h.PartitionLeaderEpoch() {
+		if cached, _ := l.view.Load().epochs.at(h.LastOffset()); e.Magic() == 2 && cached != h.PartitionLeaderEpoch() {
 			l.changeFaults(func(f *faults) { f.epochs = true })
 		}
 		if next == p.First && e.Magic() < 2 { // its first offset is not known
