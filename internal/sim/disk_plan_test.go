@@ -32,7 +32,7 @@ func (b *broker) segments(i int32, dir string) (files []segmentFile) {
 		rest := b.drives.read(name)
 		for len(rest) > 0 && f.end < h.end() {
 			batch, more, err := record.Next(rest)
-			if err != nil || h.continues(f.end, batch) != nil {
+			if err != nil || f.bytes > 0 && batch.BaseOffset() < f.end || h.continues(f.end, batch) != nil {
 				break
 			}
 			f.end, f.bytes, rest = batch.NextOffset(), f.bytes+len(batch), more
