@@ -100,7 +100,7 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 		moved = rejection == nil
 	}
 	p.compared.Store(at.LeaderEpoch)
-	p.fetchedUpTo(st, f.HighWatermark)
+	p.fetchedUpTo(st, f)
 	if p.log.UpdateHighWatermark(f.HighWatermark) {
 		moved = true
 		if p.log.LogEndOffset() >= f.HighWatermark {

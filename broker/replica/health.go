@@ -20,6 +20,7 @@ type recovery struct {
 	leaderEpoch int32       // only elections in later epochs take the loss into account
 	leftISR     atomic.Bool // the replica has been out of the ISR since the loss
 	confirmed   int64       // offset that the lost log had reported to the leader of leaderEpoch, which may still add it to the ISR on that basis
+	requested   int64       // the same if no response has arrived; the lost log may then have diverged, and the leader's may be shorter
 }
 
 // Incomplete reports whether the replica lacks records that it once had.
@@ -69,12 +70,14 @@ func (m *Manager) opened(p, old *Partition, reg *metadata.Partition, plan lifecy
 	r := &recovery{leaderEpoch: reg.LeaderEpoch}
 	if old != nil && old.log != nil {
 		if was := old.recovery.Load(); was != nil && was.leaderEpoch == reg.LeaderEpoch {
-			r.confirmed = was.confirmed
+			r.confirmed, r.requested = was.confirmed, was.requested
 		}
 		if reg.Leader == metadata.NoLeader {
 			r.leaderEpoch++ // the next election may be based on a report about the log that is now lost
 		} else if old.compared.Load() == reg.LeaderEpoch {
 			r.confirmed = max(r.confirmed, old.log.LogEndOffset())
+		} else {
+			r.requested = max(r.requested, old.log.LogEndOffset())
 		}
 	}
 	p.recovery.Store(r)
@@ -111,12 +114,14 @@ func (m *Manager) trackRecovery(p *Partition, reg *metadata.Partition) {
 
 // fetchedUpTo ends the recovery of a follower that has reached its leader's high watermark. The replica must first have left
 // the ISR and the ELR, because the high watermark of a new leader may be too low.
-func (p *Partition) fetchedUpTo(st *State, highWatermark int64) {
+func (p *Partition) fetchedUpTo(st *State, f Fetched) {
 	r := p.recovery.Load()
 	if r == nil || !r.leftISR.Load() || slices.Contains(st.ELR, p.env.self) {
 		return
 	}
-	if end := p.log.LogEndOffset(); end >= highWatermark && (end >= r.confirmed || st.LeaderEpoch != r.leaderEpoch) {
+	end := p.log.LogEndOffset()
+	asReported := end >= r.confirmed && (end >= r.requested || len(f.Records) == 0)
+	if end >= f.HighWatermark && (asReported || st.LeaderEpoch != r.leaderEpoch) {
 		p.recovered()
 	}
 }

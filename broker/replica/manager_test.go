@@ -400,6 +400,30 @@ func TestAnIncompleteReplicaIsCompleteWhenItHasCaughtUpOutsideISRAndELR(t *testi
 	require.Empty(t, r.alerts.Active())
 }
 
+func TestALogThatIsLostDuringItsFirstFetchIsIncompleteUntilThatOffsetOrTheLeadersEnd(t *testing.T) {
+	for _, diverged := range []bool{false, true} {
+		r := newRig(t, vfs.NewMem())
+		p := r.topic("t", 2, 1, 3)
+		require.NoError(t, p.AppendFetched(following(t, p), fetched(t, 0, 2, 0)))
+		r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Leader, c.Isr = 3, []int32{3} })
+		require.NoError(t, r.fs.RemoveAll(p.Log().Path()))
+		r.store.CheckPresence()
+		r.m.DirsChanged()
+		p, err := r.m.ByID(p.TopicID(), 0)
+		require.NoError(t, err)
+
+		first, next := fetched(t, 0, 1, 0), fetched(t, 1, 1, 0)
+		first.HighWatermark, next.HighWatermark = 0, 0 // the new leader does not know yet what is committed
+		require.NoError(t, p.AppendFetched(following(t, p), first))
+		require.True(t, p.Incomplete())
+		if diverged {
+			next.Records = nil
+		}
+		require.NoError(t, p.AppendFetched(following(t, p), next))
+		require.False(t, p.Incomplete())
+	}
+}
+
 func TestATopicThatIsCreatedAgainOnAFullDiskComesOnlineWhenThereIsSpace(t *testing.T) {
 	disk := vfs.NewFault(vfs.NewMem())
 	r := newRigOn(t, disk, "/d0")
