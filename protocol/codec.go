@@ -20,6 +20,9 @@ const (
 // closed.
 var ErrMalformed = errors.New("malformed message")
 
+// ErrTooLong is the error for a message that AppendRequest or AppendResponse cannot encode.
+var ErrTooLong = errors.New("a field is too long to be encoded")
+
 // Reader decodes Kafka's primitive types from the front of a byte slice. After the first error all reads return zero
 // values and Err returns that error. Memory is allocated only for bytes that are there. Not safe for concurrent use.
 type Reader struct {

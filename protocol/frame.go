@@ -3,12 +3,14 @@ package protocol
 import (
 	"encoding/binary"
 	"fmt"
+	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AppendRequest writes a whole request frame, beginning with its length, in the version of req.
+// AppendRequest writes a whole request frame, beginning with its length, in the version of req. It returns nil if a
+// field is too long to be encoded.
 func AppendRequest(dst []byte, clientID string, correlationID int32, req kmsg.Request) []byte {
 	h := RequestHeader{Key: req.Key(), Version: req.GetVersion(), CorrelationID: correlationID, ClientID: &clientID}
 	version := 1
@@ -17,11 +19,14 @@ func AppendRequest(dst []byte, clientID string, correlationID int32, req kmsg.Re
 	}
 	mark := len(dst)
 	dst = appendRequestHeader(append(dst, 0, 0, 0, 0), h, version)
-	return setLength(appendBody(dst, req), mark)
+	return setLength(req.AppendTo(dst), mark)
 }
 
 // AppendResponse writes a whole response frame, beginning with its length, in the version of resp: header 1 for
 // flexible versions, header 0 for the others and always for ApiVersions (KIP-511).
+//
+// Error messages above MaxStringBytes are cut, in resp itself, so that the client still gets its error codes. If another field is too
+// long to be encoded, AppendResponse returns nil.
 func AppendResponse(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	mark := len(dst)
 	dst = AppendInt32(append(dst, 0, 0, 0, 0), correlationID)
@@ -31,11 +36,19 @@ func AppendResponse(dst []byte, correlationID int32, resp kmsg.Response) []byte 
 	if r, ok := resp.(*kmsg.InitProducerIDResponse); ok && r.Version == 6 {
 		return setLength(appendInitProducerIDResponseV6(dst, r), mark)
 	}
-	return setLength(appendBody(dst, resp), mark)
+	frame := resp.AppendTo(dst)
+	if frame == nil {
+		cutMessages(reflect.ValueOf(resp))
+		frame = resp.AppendTo(dst)
+	}
+	return setLength(frame, mark)
 }
 
-// setLength stores, in the 4 bytes at dst[mark:], the number of bytes that follow them.
+// setLength stores, in the 4 bytes at dst[mark:], the number of bytes that follow them. dst is nil if kmsg failed to encode a message.
 func setLength(dst []byte, mark int) []byte {
+	if dst == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(dst[mark:], uint32(len(dst)-mark-4))
 	return dst
 }

@@ -3,40 +3,63 @@ package protocol
 import (
 	"reflect"
 	"strings"
+	"unicode/utf8"
 )
 
-// appender is a request or a response of kmsg.
-type appender interface{ AppendTo([]byte) []byte }
+// CutMessageBytes is what remains of a message that is too long for a response. Such a message repeats a client's input, and a response
+// may have many of them, so much less is kept than would fit.
+const CutMessageBytes = 1 << 10
 
-// appendBody appends the encoded m to dst, which is not empty. Strings above MaxStringBytes are cut: kmsg encodes nothing if there is one,
-// and any client can cause one, for example with an error message that repeats a long name.
-func appendBody(dst []byte, m appender) []byte {
-	if out := m.AppendTo(dst); out != nil {
-		return out
+// Cut returns the first n bytes of s at most, without splitting a UTF-8 sequence. The result shares the memory of s.
+func Cut(s string, n int) string {
+	if len(s) <= n {
+		return s
 	}
-	return withShortStrings(reflect.ValueOf(m)).Interface().(appender).AppendTo(dst)
+	for end := n; end >= 0 && end > n-utf8.UTFMax; end-- {
+		if utf8.RuneStart(s[end]) {
+			return s[:end]
+		}
+	}
+	return s[:n]
 }
 
-// withShortStrings returns a copy of v whose strings have at most MaxStringBytes. v is not changed, since parts of it may be shared.
-func withShortStrings(v reflect.Value) reflect.Value {
-	out := reflect.New(v.Type()).Elem()
-	out.Set(v)
-	switch kind := v.Kind(); {
-	case kind == reflect.String && v.Len() > MaxStringBytes:
-		out.SetString(strings.ToValidUTF8(v.String()[:MaxStringBytes], ""))
-	case kind == reflect.Pointer && !v.IsNil():
-		out.Set(withShortStrings(v.Elem()).Addr())
-	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			if field := out.Field(i); field.CanSet() {
-				field.Set(withShortStrings(v.Field(i)))
+// fitting returns message, or its beginning if it is too long to be encoded.
+func fitting(message *string) *string {
+	if message == nil || len(*message) <= MaxStringBytes {
+		return message
+	}
+	return new(Cut(*message, CutMessageBytes))
+}
+
+// cutMessages cuts the texts for humans in a kmsg struct that are too long to be encoded. Names and ids are left alone, because
+// a part of one would identify something else.
+func cutMessages(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		cutMessages(v.Elem())
+	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Struct {
+			for i := range v.Len() {
+				cutMessages(v.Index(i))
 			}
 		}
-	case kind == reflect.Slice && v.Len() > 0 && v.Type().Elem().Kind() != reflect.Uint8:
-		out.Set(reflect.MakeSlice(v.Type(), v.Len(), v.Len()))
-		for i := range v.Len() {
-			out.Index(i).Set(withShortStrings(v.Index(i)))
+	case reflect.Struct:
+		for i := range v.NumField() {
+			switch name, f := v.Type().Field(i).Name, v.Field(i); {
+			case strings.HasSuffix(name, "ErrorMessage") || name == "StatusDetail":
+				cutMessage(f)
+			case f.CanSet():
+				cutMessages(f)
+			}
 		}
 	}
-	return out
+}
+
+func cutMessage(field reflect.Value) {
+	switch p := field.Addr().Interface().(type) {
+	case *string:
+		*p = *fitting(p)
+	case **string:
+		*p = fitting(*p) // the string itself may be shared with other responses
+	}
 }

@@ -3,23 +3,28 @@ package protocol
 import (
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestAStringThatIsTooLongToEncodeIsCut(t *testing.T) {
-	long := strings.Repeat("é", 20_000)
-	for _, version := range []int16{4, 7} {
-		resp := &kmsg.CreateTopicsResponse{Version: version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: long, ErrorCode: 17, ErrorMessage: new(long)}}}
-		frame := AppendResponse([]byte("kept"), 1, resp)
-		require.Equal(t, "kept", string(frame[:4]))
-		_, decoded, err := DecodeResponse(&kmsg.CreateTopicsRequest{Version: version}, frame[8:])
+func TestErrorMessageThatIsTooLongIsCut(t *testing.T) {
+	long := "x" + strings.Repeat("é", MaxStringBytes)
+	for _, version := range []int16{0, 2} {
+		req := &kmsg.AlterConfigsRequest{Version: version, Resources: make([]kmsg.AlterConfigsRequestResource, 2)}
+		_, resp, err := DecodeResponse(req, AppendResponse(nil, 1, ErrorResponse(req, 42, &long))[4:])
 		require.NoError(t, err)
-		got := decoded.(*kmsg.CreateTopicsResponse).Topics[0]
-		require.EqualValues(t, 17, got.ErrorCode)
-		require.True(t, got.Topic == long[:MaxStringBytes-1] && *got.ErrorMessage == got.Topic)
-		require.True(t, resp.Topics[0].Topic == long && *resp.Topics[0].ErrorMessage == long, "the original is unchanged")
+		got := resp.(*kmsg.AlterConfigsResponse).Resources[1]
+		require.Equal(t, int16(42), got.ErrorCode)
+		require.Equal(t, long[:CutMessageBytes-1], *got.ErrorMessage)
+		require.True(t, utf8.ValidString(*got.ErrorMessage))
+		require.Greater(t, len(long), MaxStringBytes, "a shared message is not changed")
 	}
-	require.Greater(t, len(AppendRequest(nil, "", 1, &kmsg.DescribeGroupsRequest{Groups: []string{long}})), MaxStringBytes)
+}
+
+func TestNameThatIsTooLongIsNotEncoded(t *testing.T) {
+	long := strings.Repeat("x", MaxStringBytes+1)
+	require.Nil(t, AppendResponse(nil, 1, &kmsg.JoinGroupResponse{MemberID: long}))
+	require.Nil(t, AppendRequest(nil, "test", 1, &kmsg.JoinGroupRequest{Group: long}))
 }

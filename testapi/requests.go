@@ -278,7 +278,10 @@ func (r Reaction) instead(c *server.Ctx, req *Request) func(given server.Respons
 // encode returns the frame that the server would send for a.
 func encode(correlation int32, a server.Response) ([]byte, error) {
 	if resp := a.Message(); resp != nil {
-		return protocol.AppendResponse(nil, correlation, resp), nil
+		if frame := protocol.AppendResponse(nil, correlation, resp); frame != nil {
+			return frame, nil
+		}
+		return nil, protocol.ErrTooLong
 	}
 	defer release(a)
 	head, cuts, bodies := a.Splice()

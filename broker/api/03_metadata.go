@@ -42,7 +42,11 @@ func (d *Dispatcher) metadata(c *server.Ctx, req *kmsg.MetadataRequest) server.R
 		return server.Reply(d.metadataOf(c, req, img, true))
 	}
 	key := metadataKey{c.Listener, req.Version, req.IncludeClusterAuthorizedOperations, req.IncludeTopicAuthorizedOperations}
-	resp := server.Prepared(d.allMetadata(c, req, img, key))
+	frame := d.allMetadata(c, req, img, key)
+	if frame == nil {
+		return server.Close(protocol.ErrTooLong)
+	}
+	resp := server.Prepared(frame)
 	switch { // the throttle time is the first field
 	case req.Version >= 9:
 		return resp.ThrottleAt(9)
@@ -52,7 +56,8 @@ func (d *Dispatcher) metadata(c *server.Ctx, req *kmsg.MetadataRequest) server.R
 	return resp
 }
 
-// allMetadata returns the encoded response to a request for all topics. The response is shared with other requests.
+// allMetadata returns the encoded response to a request for all topics, or nil if it cannot be encoded. The response is
+// shared with other requests.
 func (d *Dispatcher) allMetadata(c *server.Ctx, req *kmsg.MetadataRequest, img *metadata.Image, key metadataKey) []byte {
 	if frame := d.metadatas.get(img, key); frame != nil {
 		return frame

@@ -78,5 +78,9 @@ func (d *Dispatcher) insideEnvelope(c *server.Ctx, req *kmsg.EnvelopeRequest) ([
 	if peer.HasErrorCode(resp, kerr.NotController.Code) {
 		return nil, kerr.NotController
 	}
-	return protocol.AppendResponse(nil, header.CorrelationID, resp)[4:], nil
+	frame := protocol.AppendResponse(nil, header.CorrelationID, resp)
+	if frame == nil {
+		return nil, protocol.ErrTooLong
+	}
+	return frame[4:], nil
 }

@@ -54,8 +54,12 @@ func (h *Handlers) envelope(ctx context.Context, c *server.Ctx, req kmsg.Request
 	if c.Header.ClientID != nil {
 		clientID = *c.Header.ClientID
 	}
+	frame := protocol.AppendRequest(nil, clientID, c.Header.CorrelationID, req)
+	if frame == nil {
+		return nil, protocol.ErrTooLong
+	}
 	e := kmsg.NewPtrEnvelopeRequest()
-	e.RequestData = protocol.AppendRequest(nil, clientID, c.Header.CorrelationID, req)[4:]
+	e.RequestData = frame[4:]
 	e.RequestPrincipal = encodePrincipal(c.Principal, c.Token)
 	e.ClientHostAddress = addressBytes(c.Client)
 	c.Park() // after the encoding: bytes of req may alias the frame

@@ -182,8 +182,12 @@ func (w *wire) post(k *call) error {
 	k.correlationID = w.next
 	w.next = (w.next + 1) & 0x7fffffff
 	buf := bufpool.Get(512)
-	buf.B = protocol.AppendRequest(buf.B[:0], o.ClientID, k.correlationID, k.req)
 	defer buf.Put(keepOutBytes)
+	frame := protocol.AppendRequest(buf.B[:0], o.ClientID, k.correlationID, k.req)
+	if frame == nil {
+		return fmt.Errorf("%s request: %w", protocol.NameOf(k.req.Key()), protocol.ErrTooLong)
+	}
+	buf.B = frame
 
 	k.deadline = o.Clock.Now().Add(o.RequestTimeout)
 	w.mu.Lock()

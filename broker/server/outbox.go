@@ -70,9 +70,8 @@ func (k *conn) write(correlationID int32, a Response) error {
 		}
 		return k.send(rest)
 	case responseSpliced:
-		err := k.splice(a)
-		a.release()
-		return err
+		defer a.release()
+		return k.splice(a)
 	case responseClose:
 		if a.resp != nil && k.encode(correlationID, a.resp) == nil {
 			_ = k.flush()
@@ -95,7 +94,11 @@ func (k *conn) encode(correlationID int32, resp kmsg.Response) error {
 		o.B = o.B[:0]
 	}
 	before := len(o.B)
-	o.B = protocol.AppendResponse(o.B, correlationID, resp)
+	encoded := protocol.AppendResponse(o.B, correlationID, resp)
+	if encoded == nil {
+		return fmt.Errorf("%s response: %w", protocol.NameOf(resp.Key()), protocol.ErrTooLong)
+	}
+	o.B = encoded
 	if n := len(o.B) - before; n > firstResponseBytes || o.hint > firstResponseBytes {
 		o.hint = min(max(n, o.hint/2), keepResponseBytes)
 	}

@@ -108,11 +108,17 @@ func sizeOfRecord(rec record.Record) int64 {
 	return int64(recordBytes + protocol.MemoryOf(rec.Key) + n)
 }
 
-// Admit implements coordinator.Budgeted. It checks records only if the current decision has called ChargeTo.
+// Admit implements coordinator.Budgeted. It rejects records that cannot be decoded again. It checks the budget only if the
+// current decision has called ChargeTo.
 func (s *State) Admit(records []coordinator.Record) *kerr.Error {
 	encoded, key := 0, 0
 	for _, r := range records {
 		encoded, key = encoded+len(r.Key)+len(r.Value), max(key, len(r.Key))
+		if max(len(r.Key), len(r.Value)) > protocol.MaxStringBytes { // a string that is too long would keep the partition from loading
+			if _, err := record.Decode(r.Key, r.Value); err != nil {
+				return kerr.MessageTooLarge
+			}
+		}
 	}
 	if !s.Charging || s.Budget.Spare(int64(encoded)*int64(maxExpansion+key/4)) { // the 4 bytes of a share partition cost a key
 		return nil

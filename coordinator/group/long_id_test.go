@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,7 @@ import (
 	"github.com/dohle-io/dohle/coordinator/group/membership"
 	"github.com/dohle-io/dohle/coordinator/group/record"
 	"github.com/dohle-io/dohle/internal/cost"
+	"github.com/dohle-io/dohle/protocol"
 )
 
 var longID = strings.Repeat("g", 32_000)
@@ -72,4 +74,18 @@ func TestLongGroupIDCountsForEachSharePartition(t *testing.T) {
 	}
 	require.Nil(t, admit("g"))
 	require.Equal(t, kerr.GroupMaxSizeReached, admit(longID))
+}
+
+func TestMemberIDOfTheLongestNameCanBeEncoded(t *testing.T) {
+	id := newRig(t, nil).state.newMemberID(strings.Repeat("é", protocol.MaxStringBytes/2))
+	require.LessOrEqual(t, len(id), protocol.MaxStringBytes)
+	require.True(t, utf8.ValidString(id))
+}
+
+func TestRecordThatCannotBeDecodedIsNotWritten(t *testing.T) {
+	s := newRig(t, nil).state
+	for n, want := range map[int]*kerr.Error{protocol.MaxStringBytes: nil, protocol.MaxStringBytes + 1: kerr.MessageTooLarge} {
+		key, value := record.Encode(&record.OffsetCommitKey{Group: "g", Topic: "a"}, &record.OffsetCommitValue{Metadata: strings.Repeat("m", n)})
+		require.Equal(t, want, s.Admit([]coordinator.Record{{Key: key, Value: value}}))
+	}
 }
