@@ -173,7 +173,7 @@ func TestRegexesAreResolvedInTurns(t *testing.T) {
 		topics[fmt.Sprintf("topic-%02d", i)] = 1
 	}
 	r.topics(topics)
-	m := r.regexConsumer("m1", "topic-.*|(x{100}){5}"+strings.Repeat("y", 10000))
+	m := r.regexConsumer("m1", "topic-.*|(.*a?){900}b")
 	m.beat()
 	require.NotNil(t, r.state.consumer("g").Resolution)
 	turns := 0
@@ -191,6 +191,21 @@ func TestRegexesAreResolvedInTurns(t *testing.T) {
 	r.advance(2 * time.Second)
 	m.beat()
 	require.Len(t, m.has, 20)
+}
+
+func TestACostlyMatchOfOneTopicTakesManyTurns(t *testing.T) {
+	r := newRig(t, nil)
+	name := strings.Repeat("a", 248) + "b"
+	r.topics(map[string]int32{name: 1})
+	m := r.regexConsumer("m1", "(.*a?){900}b")
+	m.beat()
+	g, timer, turns := r.state.consumer("g"), coordinator.Timer{Kind: timerRegexRefresh, Group: "g"}, 0
+	for ; g.Resolution != nil; turns++ {
+		delete(r.timers, timer)
+		r.apply(0, r.state.Expired(timer, r.now))
+	}
+	require.Greater(t, turns, 10)
+	require.Equal(t, []string{name}, g.Resolved[*m.regex].Topics)
 }
 
 // Each member of a group may have a costly pattern of its own: no more than one is compiled at a time, and each turn is short.

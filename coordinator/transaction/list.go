@@ -15,23 +15,31 @@ import (
 // List handles API key 66, v0-2: it returns the transactional ids of all partitions that this node leads. While one of
 // them is loading, the error is COORDINATOR_LOAD_IN_PROGRESS. A partition whose leadership was lost meanwhile is
 // skipped.
-func (c *Coordinator) List(ctx context.Context, req *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
+//
+// Ids for which visible returns false are left out. The pattern is matched against the others, outside the shards' locks; if ctx
+// ends first, the error is REQUEST_TIMED_OUT.
+func (c *Coordinator) List(ctx context.Context, req *kmsg.ListTransactionsRequest, visible func(id string) bool) *kmsg.ListTransactionsResponse {
 	resp := req.ResponseKind().(*kmsg.ListTransactionsResponse)
-	wanted := filter{producers: req.ProducerIDFilters, duration: req.DurationFilterMillis}
+	wanted := filter{producers: slices.Sorted(slices.Values(req.ProducerIDFilters)), duration: req.DurationFilterMillis, anyState: len(req.StateFilters) == 0}
+	seen := map[string]bool{}
 	for _, name := range req.StateFilters {
-		if slices.Contains(statusNames[:], name) {
+		switch {
+		case seen[name]:
+		case slices.Contains(statusNames[:], name):
 			wanted.states = append(wanted.states, name)
-		} else if !slices.Contains(resp.UnknownStateFilters, name) {
+		default:
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, name)
 		}
+		seen[name] = true
 	}
-	wanted.anyState = len(req.StateFilters) == 0
+	var matcher *regex.Matcher
 	if req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {
-		var err error
-		if wanted.pattern, err = regex.Compile(*req.TransactionalIDPattern); err != nil {
+		pattern, err := regex.Compile(*req.TransactionalIDPattern)
+		if err != nil {
 			resp.ErrorCode = kerr.InvalidRegularExpression.Code
 			return resp
 		}
+		matcher = pattern.Matcher()
 	}
 	for _, partition := range c.shards.Led() {
 		reject := func(e *kerr.Error) kmsg.Response { return &kmsg.ListTransactionsResponse{ErrorCode: e.Code} }
@@ -47,23 +55,38 @@ func (c *Coordinator) List(ctx context.Context, req *kmsg.ListTransactionsReques
 			return resp
 		}
 	}
+	resp.TransactionStates = slices.DeleteFunc(resp.TransactionStates, func(t kmsg.ListTransactionsResponseTransactionState) bool {
+		return !visible(t.TransactionalID) || matcher != nil && !matches(ctx, matcher, t.TransactionalID)
+	})
+	if matcher != nil && ctx.Err() != nil {
+		resp.TransactionStates, resp.ErrorCode = nil, kerr.RequestTimedOut.Code
+	}
 	return resp
+}
+
+// matches reports whether id matches. It returns false within a millisecond or two after ctx has ended.
+func matches(ctx context.Context, m *regex.Matcher, id string) bool {
+	for ctx.Err() == nil {
+		if matched, done := m.Match(id, new(100_000)); done {
+			return matched
+		}
+	}
+	return false
 }
 
 // filter selects transactional ids.
 type filter struct {
 	states    []string
 	anyState  bool
-	producers []int64
-	duration  int64 // select transactions that began more than this many ms ago; negative: all
-	pattern   *regex.Pattern
+	producers []int64 // ascending
+	duration  int64   // select transactions that began more than this many ms ago; negative: all
 }
 
 func (f *filter) keeps(x *transaction, now int64) bool {
+	_, named := slices.BinarySearch(f.producers, x.ProducerId)
 	return (f.anyState || slices.Contains(f.states, x.status().String())) &&
-		(len(f.producers) == 0 || slices.Contains(f.producers, x.ProducerId)) &&
-		(f.duration < 0 || now-x.TransactionStartTimestampMs > f.duration) &&
-		(f.pattern == nil || f.pattern.Match(x.id))
+		(len(f.producers) == 0 || named) &&
+		(f.duration < 0 || now-x.TransactionStartTimestampMs > f.duration)
 }
 
 func (s *State) list(f *filter, now int64) []kmsg.ListTransactionsResponseTransactionState {

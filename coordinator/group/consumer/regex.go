@@ -101,8 +101,9 @@ type resolution struct {
 	topics  []string // sorted
 	matches [][]string
 	At      int            // index in texts
-	pattern *regex.Pattern // texts[At] compiled, or nil
+	matcher *regex.Matcher // of texts[At], or nil
 	next    int            // index in topics for that pattern
+	begun   bool           // that topic is authorized, and matcher is in the middle of it
 	Size    int            // size of the matches in bytes
 	version int64          // version of the metadata image
 	millis  int64          // when it began
@@ -112,9 +113,12 @@ type resolution struct {
 // compression.
 const MaxResolution = 64 << 20
 
-// resolutionTurn limits the work in one step of a resolution, measured as Pattern.Cost for each compilation and each match. The
-// most expensive pattern takes one step to compile and one for each topic.
-const resolutionTurn = 50_000
+// The work of a resolution is measured in instructions of a regex.Matcher.
+const (
+	resolutionTurn = 50_000 // limit of one step: about a millisecond, and one compilation at most beyond that
+	compileWork    = 10     // for each unit of Pattern.Cost
+	topicWork      = 10     // authorizing a topic
+)
 
 // resolveRegexes continues the resolution of the group's regular expressions, and writes the result at the end.
 func (g *Group) resolveRegexes(now time.Time) coordinator.Result {
@@ -125,34 +129,56 @@ func (g *Group) resolveRegexes(now time.Time) coordinator.Result {
 	if r.texts == nil {
 		g.beginResolution(r, now)
 	}
-	for cost := 0; r.At < len(r.texts); {
-		if r.pattern == nil {
+	later := coordinator.Result{Timers: []coordinator.TimerChange{membership.At(membership.TimerRegexRefresh, g.ID(), "", now)}}
+	for work := resolutionTurn; r.At < len(r.texts); {
+		if r.matcher == nil {
+			if work <= 0 {
+				return later
+			}
 			p, err := regex.Compile(r.texts[r.At])
 			if err != nil { // written by a later release that accepts it; it matches nothing here
 				g.Partition.Log.Error().Err(err).Str("group", g.ID()).Msg("failed to parse a stored regular expression")
 				r.At++
 				continue
 			}
-			r.pattern = p
-			cost += p.Cost()
+			r.matcher = p.Matcher()
+			work -= compileWork * p.Cost()
 		}
 		for ; r.next < len(r.topics); r.next++ {
-			if cost += 1 + r.pattern.Cost(); cost > resolutionTurn && cost > 1+r.pattern.Cost() {
-				return coordinator.Result{Timers: []coordinator.TimerChange{membership.At(membership.TimerRegexRefresh, g.ID(), "", now)}}
+			matched, done := r.match(&work)
+			if !done {
+				return later
 			}
-			if topic := r.topics[r.next]; r.pattern.Match(topic) && (r.mayDescribe == nil || r.mayDescribe(topic)) {
+			if topic := r.topics[r.next]; matched {
 				r.matches[r.At] = append(r.matches[r.At], topic)
 				if r.Size += len(topic) + stringOverhead; r.Size > MaxResolution {
 					return g.failedResolution(now, kerr.MessageTooLarge)
 				}
 			}
 		}
-		r.At, r.pattern, r.next = r.At+1, nil, 0
+		r.At, r.matcher, r.next = r.At+1, nil, 0
 	}
 	g.Resolution = nil
 	result := g.resolvedRegexes(r, now)
 	result.Rejected = func(err error) coordinator.Result { return g.failedResolution(now, err) }
 	return result
+}
+
+// match continues to match the next topic, as regex.Matcher.Match does. It authorizes first, so that a client cannot spend time on the
+// topics of others.
+func (r *resolution) match(work *int) (matched, done bool) {
+	if *work <= 0 {
+		return false, false
+	}
+	topic := r.topics[r.next]
+	if !r.begun {
+		if *work -= topicWork; r.mayDescribe != nil && !r.mayDescribe(topic) {
+			return false, true
+		}
+	}
+	matched, done = r.matcher.Match(topic, work)
+	r.begun = !done
+	return matched, done
 }
 
 // stringOverhead is the size of a string without its bytes.

@@ -7,8 +7,8 @@
 //
 // A topic matches if the pattern matches its whole name.
 //
-// Who calls it: coordinator/group/consumer (regex.go). It calls Compile when a heartbeat contains a new pattern, and Match
-// later for each topic, in several steps limited by Cost, because many topics or an expensive pattern take long.
+// Who calls it: coordinator/group/consumer (regex.go). It calls Compile when a heartbeat contains a new pattern, and a Matcher
+// later for each topic, in several steps, because many topics or an expensive pattern take long. ListTransactions uses it too.
 //
 // Pure: no state, goroutines or locks. A Pattern is safe for concurrent use. The caller removes topics that the member may not
 // describe.

@@ -3,7 +3,6 @@ package regex
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"regexp/syntax"
 	"strings"
 )
@@ -17,9 +16,9 @@ const (
 
 // Pattern is a compiled regular expression.
 type Pattern struct {
-	text string
-	re   *regexp.Regexp
-	cost int
+	text    string
+	program *syntax.Prog
+	cost    int
 }
 
 // An Error describes an invalid pattern. Clients get INVALID_REGULAR_EXPRESSION with its text.
@@ -51,26 +50,18 @@ func Compile(text string) (*Pattern, error) {
 	if cost > maxSize {
 		return nil, &Error{text, "expression too large"}
 	}
-	re, err := regexp.Compile(ours.text)
+	program, err := syntax.Compile(tree.Simplify())
 	if err != nil {
 		return nil, &Error{text, description(err, ours.text)}
 	}
-	re.Longest() // leftmost-longest matching finds a match of the whole name if there is one
-	return &Pattern{text, re, cost}, nil
+	return &Pattern{text, program, cost}, nil
 }
 
 // String returns the pattern as the member sent it.
 func (p *Pattern) String() string { return p.text }
 
-// Cost returns the number of nodes after expanding repetitions, at most 50,000. The time of a match increases with it.
+// Cost returns the number of nodes after expanding repetitions, at most 50,000. The time to compile increases with it.
 func (p *Pattern) Cost() int { return p.cost }
-
-// Match reports whether the pattern matches the whole name of a topic. It takes microseconds, or up to 0.2 s with the
-// most expensive patterns.
-func (p *Pattern) Match(topic string) bool {
-	at := p.re.FindStringIndex(topic)
-	return at != nil && at[0] == 0 && at[1] == len(topic)
-}
 
 // description returns the message of RE2J for an error of Go's parser.
 func description(err error, text string) string {

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -40,6 +41,35 @@ func goldens(t testing.TB) (topics []string, all []golden) {
 // rejectedOnlyHere lists the errors for patterns that RE2J accepts; see rows R1 to R3 of docs/divergence.md.
 var rejectedOnlyHere = []string{"invalid repeat count", "expression nests too deeply", "more than 250 character classes", "expression too large"}
 
+// matches pauses after each character.
+func matches(p *Pattern, name string) bool {
+	for m := p.Matcher(); ; {
+		if matched, done := m.Match(name, new(1)); done {
+			return matched
+		}
+	}
+}
+
+func TestAMatchPausesWhenItsWorkIsUsedUp(t *testing.T) {
+	p, err := Compile(`(.*.?){1000}!`)
+	require.NoError(t, err)
+	m, work := p.Matcher(), 50_000
+	_, done := m.Match(strings.Repeat("a", 32_000), &work)
+	require.False(t, done)
+	require.GreaterOrEqual(t, work, -len(p.program.Inst))
+}
+
+func TestAMatcherIsReusable(t *testing.T) {
+	p, err := Compile(`^a+\b`)
+	require.NoError(t, err)
+	m := p.Matcher()
+	for _, name := range []string{"aa", "ab", "", "a", "b", "aaa"} {
+		matched, done := m.Match(name, new(1000))
+		require.True(t, done)
+		require.Equal(t, name != "" && !strings.Contains(name, "b"), matched, name)
+	}
+}
+
 func TestPatternsMeanWhatTheyMeanToRE2J(t *testing.T) {
 	topics, all := goldens(t)
 	seen := map[string]int{}
@@ -48,13 +78,13 @@ func TestPatternsMeanWhatTheyMeanToRE2J(t *testing.T) {
 		p, err := Compile(g.Pattern)
 		if err == nil {
 			require.Empty(t, g.Error, "%q is rejected", short)
-			matches := []int{}
+			matched := []int{}
 			for i, topic := range topics {
-				if p.Match(topic) {
-					matches = append(matches, i)
+				if matches(p, topic) {
+					matched = append(matched, i)
 				}
 			}
-			require.Equal(t, g.Topics, matches, "%q", short)
+			require.Equal(t, g.Topics, matched, "%q", short)
 			seen["equal"]++
 			continue
 		}
@@ -111,7 +141,7 @@ func TestTheWholeNameMustMatch(t *testing.T) {
 		require.Equal(t, pattern, p.String())
 		var got []string
 		for _, topic := range []string{"foo", "foo.bar", "bar", "foo-bar-baz"} {
-			if p.Match(topic) {
+			if matches(p, topic) {
 				got = append(got, topic)
 			}
 		}
@@ -141,7 +171,7 @@ func TestHostilePatternsAreCheap(t *testing.T) {
 	} {
 		cost.Bounded(t, len(pattern), 48<<20, func() {
 			if p, err := Compile(pattern); err == nil {
-				p.Match(strings.Repeat("a", 249))
+				matches(p, strings.Repeat("a", 249))
 			} else if len(err.Error()) < 100+len(pattern) {
 				t.Logf("%s: %s", name, err.Error()[len(pattern):])
 			}
@@ -166,7 +196,7 @@ func FuzzCompile(f *testing.F) {
 			return
 		}
 		for _, topic := range []string{"", "a", "foo.bar", strings.Repeat("ab-", 83)} {
-			p.Match(topic)
+			matches(p, topic)
 		}
 	})
 }
@@ -180,10 +210,11 @@ func BenchmarkMatch(b *testing.B) {
 		b.Run(pattern[:min(len(pattern), 20)], func(b *testing.B) {
 			p, err := Compile(pattern)
 			require.NoError(b, err)
+			m := p.Matcher()
 			b.ReportAllocs()
 			for b.Loop() {
 				for _, topic := range topics {
-					p.Match(topic)
+					m.Match(topic, new(math.MaxInt))
 				}
 			}
 		})
