@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ type autoCreate struct {
 	running  bool
 	creating map[string]bool // topics that are waiting or being created
 	waiting  []creation
+	bytes    int // sum of the sizes of creations that are waiting or in progress
 	failed   map[string]failure
 }
 
@@ -37,6 +39,11 @@ type failure struct {
 	until time.Time
 
 	brokers int // if too few brokers were active: how many the topic needs; otherwise 0
+}
+
+// failureOf returns a failure with a copy of the beginning of an error message, which may repeat a client's input.
+func failureOf(message *string) failure {
+	return failure{why: strings.Clone(protocol.Cut(*message, protocol.CutMessageBytes))}
 }
 
 func newAutoCreate() autoCreate {
@@ -50,11 +57,13 @@ type creation struct {
 
 	given map[string]kmsg.CreateTopicsRequestTopic // how to create them; nil: see topicToCreate
 	pause time.Duration                            // for how long failures are remembered
+	bytes int                                      // memory of this creation; set by add
 }
 
 const (
 	maxCreating         = 10_000           // topics being created at a time; clients request the rest again when they retry
 	maxCreatedAtOnce    = 1_000            // topics in one request, so that its response is within the limit of a small controller
+	maxCreatingBytes    = 4 << 20          // their memory, with their configs and the ids of the clients
 	maxFailed           = 1_000            // failures that are remembered
 	createTimeout       = 30 * time.Second // request.timeout.ms of Kafka's own client
 	failureReportPeriod = 10 * time.Minute // how long a failure to create a coordinator's topic is reported to the operator
@@ -106,21 +115,32 @@ func (d *Dispatcher) CreateInternalTopic(name string) {
 	d.creations.add(creation{names: []string{name}})
 }
 
-// add queues those topics of n that are not already being created, up to maxCreating. It reports whether Run is running.
+// add queues those topics of n that are not already being created, up to maxCreating and maxCreatingBytes. It reports
+// whether Run is running.
 func (a *autoCreate) add(n creation) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	fresh := make([]string, 0, len(n.names))
+	if n.ctx != nil && n.ctx.Header.ClientID != nil {
+		n.bytes = len(*n.ctx.Header.ClientID)
+	}
+	var fresh []string
+	given := map[string]kmsg.CreateTopicsRequestTopic{}
 	for _, name := range n.names {
-		if !a.creating[name] && len(a.creating) < maxCreating {
-			a.creating[name] = true
-			fresh = append(fresh, name)
+		full := len(a.creating) >= maxCreating || a.bytes+n.bytes >= maxCreatingBytes && !protocol.IsInternalTopic(name)
+		if a.creating[name] || full {
+			continue
+		}
+		a.creating[name] = true
+		fresh, n.bytes = append(fresh, name), n.bytes+len(name)
+		if t, ok := n.given[name]; ok {
+			given[name], n.bytes = t, n.bytes+protocol.MemoryOf(&t)
 		}
 	}
 	if len(fresh) == 0 {
 		return a.running
 	}
-	n.names = fresh
+	n.names, n.given = fresh, given
+	a.bytes += n.bytes
 	a.waiting = append(a.waiting, n)
 	select {
 	case a.wake <- struct{}{}:
@@ -149,6 +169,7 @@ func (a *autoCreate) take() []creation {
 func (a *autoCreate) done(n creation, failures map[string]failure, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.bytes -= n.bytes
 	maps.DeleteFunc(a.failed, func(_ string, f failure) bool { return !now.Before(f.until) })
 	for _, name := range n.names {
 		delete(a.creating, name)
@@ -221,13 +242,13 @@ func (h *Handlers) createAtOnce(ctx context.Context, n creation, failures map[st
 	if err != nil {
 		h.Log.Warn().Err(err).Strs("topics", n.names[:min(len(n.names), 10)]).Msg("failed to auto-create topics")
 		for _, name := range n.names {
-			failures[name] = failure{why: *protocol.MessageOf(err)}
+			failures[name] = failureOf(protocol.MessageOf(err))
 		}
 		return
 	}
 	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
-			f := failure{why: *cmp.Or(t.ErrorMessage, protocol.MessageOf(kerr.ErrorForCode(t.ErrorCode)))}
+			f := failureOf(cmp.Or(t.ErrorMessage, protocol.MessageOf(kerr.ErrorForCode(t.ErrorCode))))
 			line := h.Log.Warn().Err(kerr.ErrorForCode(t.ErrorCode)).Str("topic", t.Topic).Str("reason", f.why)
 			if t.ErrorCode == kerr.InvalidReplicationFactor.Code && n.given[t.Topic].ReplicationFactor <= 0 {
 				f.help = "start more brokers, or lower " + replicationFactorConfig(t.Topic)

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -103,4 +104,23 @@ func TestAFailureForLackOfBrokersIsReportedUntilTheyAreActive(t *testing.T) {
 	require.False(t, reportedWith(3))
 	fail()
 	require.True(t, reportedWith(3), "the controller has another reason, such as cordoned log directories")
+}
+
+func TestWaitingCreationsAndTheirFailuresTakeBoundedMemory(t *testing.T) {
+	a, long := newAutoCreate(), strings.Repeat("x", 32_000)
+	for i := range 1000 {
+		name := fmt.Sprint("t", i)
+		a.add(creation{names: []string{name}, pause: time.Minute,
+			given: map[string]kmsg.CreateTopicsRequestTopic{name: {Topic: name, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: long}}}}})
+	}
+	require.LessOrEqual(t, len(a.waiting), maxCreatingBytes/len(long)+1)
+	a.add(creation{names: []string{protocol.ConsumerOffsetsTopic}})
+	require.True(t, a.creating[protocol.ConsumerOffsetsTopic])
+
+	now := time.Unix(1, 0)
+	for _, n := range a.take() {
+		a.done(n, map[string]failure{n.names[0]: failureOf(&long)}, now)
+	}
+	require.Zero(t, a.bytes)
+	require.Len(t, a.failure("t0", now).why, protocol.CutMessageBytes)
 }
