@@ -7,6 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// maxRejectedElections limits the partitions in the response to a rejected ElectLeaders. Each takes 4 bytes in the request, and about
+// 200 on its way back through the controller and the broker.
+const maxRejectedElections = 10_000
+
 // ErrorResponse returns a response that fails the whole request. Like Kafka's getErrorResponse, it sets the error in the
 // top-level fields, if the response has them, and on every item that the request names. A nil message is null.
 func ErrorResponse(req kmsg.Request, code int16, message *string) kmsg.Response {
@@ -155,10 +159,13 @@ func ErrorResponse(req kmsg.Request, code int16, message *string) kmsg.Response 
 	case *kmsg.ElectLeadersRequest:
 		r := resp.(*kmsg.ElectLeadersResponse)
 		r.ErrorCode = code
+		left := maxRejectedElections
 		for _, t := range q.Topics {
 			item := kmsg.NewElectLeadersResponseTopic()
 			item.Topic = t.Topic
-			for _, p := range t.Partitions {
+			listed := t.Partitions[:min(len(t.Partitions), left)]
+			left -= len(listed)
+			for _, p := range listed {
 				part := kmsg.NewElectLeadersResponseTopicPartition()
 				part.Partition, part.ErrorCode, part.ErrorMessage = p, code, message
 				item.Partitions = append(item.Partitions, part)
