@@ -15,6 +15,7 @@ import (
 	"github.com/dohle-io/dohle/controller/quorum"
 	"github.com/dohle-io/dohle/internal/alert"
 	"github.com/dohle-io/dohle/internal/budget"
+	"github.com/dohle-io/dohle/internal/panics"
 	"github.com/dohle-io/dohle/metadata"
 	"github.com/dohle-io/dohle/protocol"
 )
@@ -229,7 +230,7 @@ func (l *loop) request(ctx context.Context, e event) {
 		l.register(ctx, e)
 		return
 	}
-	before, d := l.latest, decide(l.state(e.at), r.call, r.req)
+	before, d := l.latest, l.decideRequest(e)
 	if d.KRaft > 0 {
 		if err := l.o.Quorum.UpgradeKRaftVersion(ctx, l.epoch, d.KRaft); err != nil {
 			r.reply <- protocol.ErrorResponse(r.req, protocol.CodeOf(err), protocol.MessageOf(err))
@@ -247,6 +248,20 @@ func (l *loop) request(ctx context.Context, e event) {
 	}
 }
 
+// decideRequest decides on the request of an event. A decision does not change the image, so one that panics fails only its request.
+func (l *loop) decideRequest(e event) (d Decision) {
+	var err error
+	func() {
+		defer panics.Recover(&err)
+		d = decide(l.state(e.at), e.request.call, e.request.req)
+	}()
+	if p, ok := errors.AsType[*panics.Error](err); ok {
+		l.o.Log.Error().Err(p).Bytes("stack", p.Stack).Msg("failed to handle a request because of a bug")
+		return Decision{Reply: ErrorResponse(e.request.req, kerr.UnknownServerError, nil)}
+	}
+	return d
+}
+
 // register handles a BrokerRegistration. The broker epoch is the offset of the registration record, so that record is a batch
 // of its own and is appended only at the expected offset. If the quorum has written a control record in between, the decision
 // is made again. The partition changes for the broker's previous incarnation are written first.
@@ -254,7 +269,7 @@ func (l *loop) register(ctx context.Context, e event) {
 	r := e.request
 	l.flush(ctx)
 	for cleaned := false; l.active; {
-		before, base, d := l.latest, l.nextOffset(), decide(l.state(e.at), r.call, r.req)
+		before, base, d := l.latest, l.nextOffset(), l.decideRequest(e)
 		if n := len(d.Records); n > 1 && !cleaned {
 			l.perform(ctx, Decision{Records: d.Records[:n-1], Split: true}, nil)
 			l.flush(ctx)

@@ -84,6 +84,7 @@ func (sh *shard[M]) handle(w *waiting, decide func(M, Turn) Result) bool {
 	sh.waiting[w.token] = w
 	w.undecided.Store(1)
 	turn := Turn{Token: w.token, Now: sh.all.o.Clocks.Broker.Now(), shard: sh}
+	defer sh.failOnPanicLocked()
 	result := decide(sh.machine, turn)
 	if injected(bugDecidesApart) {
 		sh.mu.Unlock()
@@ -139,8 +140,17 @@ func (sh *shard[M]) update(decide func(M, Turn) Result) bool {
 		return false
 	}
 	turn := Turn{Now: sh.all.o.Clocks.Broker.Now()}
+	defer sh.failOnPanicLocked()
 	sh.applyLocked(turn, decide(sh.machine, turn))
 	return true
+}
+
+// failOnPanicLocked is deferred. The caller's goroutine may survive a panic, so a state that may be half changed is loaded again.
+func (sh *shard[M]) failOnPanicLocked() {
+	if p := recover(); p != nil {
+		sh.failLocked()
+		panic(p)
+	}
 }
 
 // applyLocked carries out a Result: its records first, then the rest.

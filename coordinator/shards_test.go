@@ -641,3 +641,17 @@ func TestPartitionForUsesJavaHash(t *testing.T) { // hash codes computed by a JV
 		require.Equal(t, partition, PartitionFor(key, 50), key)
 	}
 }
+
+func TestStateIsLoadedAgainAfterAPanic(t *testing.T) {
+	bubble(t, func(r *rig) {
+		require.Equal(t, "written", r.ask(write("a", "stored")))
+		require.Panics(t, func() {
+			r.ask(func(w *words, _ Turn) Result {
+				w.values["a"] = "half changed"
+				panic("bug")
+			})
+		})
+		synctest.Wait()
+		require.Equal(t, "stored", r.ask(read("a")))
+	})
+}

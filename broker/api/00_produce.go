@@ -17,7 +17,7 @@ import (
 // REQUEST_TIMED_OUT, KAFKA_STORAGE_ERROR
 // Needs:     WRITE on TOPIC; WRITE on TRANSACTIONAL_ID when the batches are transactional
 // Differs from Kafka: null records are INVALID_RECORD, where Kafka never responds.
-var produceRow = defineRaw(3, 13, OnBroker, (*Handlers).produce).advertisedFrom(0).pipelined()
+var produceRow = defineRaw(3, 13, OnBroker, (*Handlers).produce).advertisedFrom(0).pipelined().writesLogs()
 
 func (h *Handlers) produce(c *server.Ctx, req *kmsg.ProduceRequest) server.Response {
 	return h.Produce.Handle(c, req)

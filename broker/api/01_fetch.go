@@ -17,7 +17,7 @@ import (
 // Needs:     READ on TOPIC; with a replica id CLUSTER_ACTION on CLUSTER
 // Differs from Kafka: a session can only be used by the principal that opened it. A fetch from beyond the high watermark
 // waits, where Kafka returns an empty response immediately.
-var fetchRow = defineRaw(4, 18, OnBroker, (*Handlers).fetch)
+var fetchRow = defineRaw(4, 18, OnBroker, (*Handlers).fetch).writesLogs()
 
 func (h *Handlers) fetch(c *server.Ctx, req *kmsg.FetchRequest) server.Response {
 	return h.Fetch.Handle(c, req)

@@ -18,7 +18,7 @@ import (
 // INVALID_TOPIC_EXCEPTION, REQUEST_TIMED_OUT, KAFKA_STORAGE_ERROR
 // Needs:     DELETE on TOPIC
 // Differs from Kafka: nothing known.
-var deleteRecords = define(0, 2, OnBroker, (*Handlers).deleteRecords)
+var deleteRecords = define(0, 2, OnBroker, (*Handlers).deleteRecords).writesLogs()
 
 // deletion tracks the progress of one partition of a DeleteRecords request.
 type deletion struct {

@@ -16,7 +16,7 @@ import (
 // Needs:     ALTER or CLUSTER_ACTION on CLUSTER
 // Differs from Kafka: if the in-sync replicas do not have the marker after one second, the response is REQUEST_TIMED_OUT and
 // the coordinator sends the marker again. Kafka waits for request.timeout.ms.
-var writeTxnMarkers = define(1, 2, OnBroker, (*Handlers).writeTxnMarkers)
+var writeTxnMarkers = define(1, 2, OnBroker, (*Handlers).writeTxnMarkers).writesLogs()
 
 func (h *Handlers) writeTxnMarkers(c *server.Ctx, req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 	if !c.AuthorizedQuietly(kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, server.ClusterName) && !c.AuthorizedOnCluster(kmsg.ACLOperationClusterAction) {

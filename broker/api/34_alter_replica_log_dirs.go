@@ -17,7 +17,7 @@ import (
 // directory)
 // Needs:     ALTER on CLUSTER
 // Differs from Kafka: topics and partitions are returned in request order.
-var alterReplicaLogDirs = define(1, 2, OnBroker, (*Handlers).alterReplicaLogDirs).needs(kmsg.ACLOperationAlter)
+var alterReplicaLogDirs = define(1, 2, OnBroker, (*Handlers).alterReplicaLogDirs).needs(kmsg.ACLOperationAlter).writesLogs()
 
 func (h *Handlers) alterReplicaLogDirs(_ *server.Ctx, req *kmsg.AlterReplicaLogDirsRequest) *kmsg.AlterReplicaLogDirsResponse {
 	resp := req.ResponseKind().(*kmsg.AlterReplicaLogDirsResponse)

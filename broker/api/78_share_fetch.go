@@ -14,7 +14,7 @@ import (
 // COORDINATOR_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE, KAFKA_STORAGE_ERROR; those of ShareAcknowledge
 // Needs:     READ on GROUP, READ on TOPIC
 // Differs from Kafka: records that a quota keeps out of the response are not locked.
-var shareFetch = defineRaw(1, 2, OnBroker, (*Handlers).shareFetch)
+var shareFetch = defineRaw(1, 2, OnBroker, (*Handlers).shareFetch).writesLogs()
 
 func (h *Handlers) shareFetch(c *server.Ctx, req *kmsg.ShareFetchRequest) server.Response {
 	return h.Shares.Fetch(c, req)

@@ -13,7 +13,7 @@ import (
 // INVALID_RECORD_STATE, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, COORDINATOR_NOT_AVAILABLE
 // Needs:     READ on GROUP, READ on TOPIC
 // Differs from Kafka: after COORDINATOR_NOT_AVAILABLE the broker keeps trying to store the acknowledgement.
-var shareAcknowledge = define(1, 2, OnBroker, (*Handlers).shareAcknowledge)
+var shareAcknowledge = define(1, 2, OnBroker, (*Handlers).shareAcknowledge).writesLogs()
 
 func (h *Handlers) shareAcknowledge(c *server.Ctx, req *kmsg.ShareAcknowledgeRequest) *kmsg.ShareAcknowledgeResponse {
 	return h.Shares.Acknowledge(c, req)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dohle-io/dohle/broker/server"
 	"github.com/dohle-io/dohle/config"
+	"github.com/dohle-io/dohle/internal/panics"
 	"github.com/dohle-io/dohle/protocol"
 )
 
@@ -208,6 +209,17 @@ func declare[R any, Q request[R]](minVersion, maxVersion int16, on Listeners, ru
 
 // pipelined allows the handler to defer its response with server.Later (Produce).
 func (a API) pipelined() API { a.pipelinedRow = true; return a }
+
+// writesLogs marks an API whose handler changes partition logs, or the state of their replication or delivery. A panic in it ends the
+// process; in other handlers it closes the connection.
+func (a API) writesLogs() API {
+	run := a.onBroker
+	a.onBroker = func(d *Dispatcher, c *server.Ctx, req kmsg.Request) server.Response {
+		defer panics.Fatal()
+		return run(d, c, req)
+	}
+	return a
+}
 
 // large marks an API whose response can be large, such as a list of all groups, so that memory is reserved for each response.
 // If a request can name the same resource many times, the handler instead calls Ctx.Grow itself, for each part of the response.

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/dohle-io/dohle/coordinator"
+	"github.com/dohle-io/dohle/internal/panics"
 	"github.com/dohle-io/dohle/internal/vfs"
 	"github.com/dohle-io/dohle/protocol/record"
 	"github.com/dohle-io/dohle/storage"
@@ -30,6 +31,7 @@ func NewCoordinatorLog(p *Partition, leaderEpoch int32, wake *Wake, moved func()
 // Append writes a batch on behalf of a coordinator: acks=all, in this leader epoch only. The fsync that flush.messages
 // asks for is left to Flush.
 func (l *CoordinatorLog) Append(records []byte, o coordinator.AppendOptions) (base, flushTo int64, err error) {
+	defer panics.Fatal()
 	a, flushTo, err := l.p.appendLocked(records, AcksAll, l.epoch, storage.AppendOptions{Origin: record.Coordinator,
 		Verify: o.Verify, Guard: o.Guard, TransactionVersion: o.TransactionVersion})
 	if vfs.NoSpace(err) { // the log is unchanged, as when replicas are missing: the coordinator keeps its state, and the client tries again

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/dohle-io/dohle/internal/bufpool"
+	"github.com/dohle-io/dohle/internal/panics"
 	"github.com/dohle-io/dohle/protocol"
 	"github.com/dohle-io/dohle/security"
 )
@@ -51,6 +52,7 @@ type conn struct {
 // parkState lets other goroutines end the wait of this connection's request. The contexts are made at the first wait.
 type parkState struct {
 	parked     atomic.Int64 // unix nanoseconds at which the request began to wait; 0 = it does not wait
+	paused     atomic.Bool  // the wait is a pause between requests: those that the client sent before it disconnected are still handled
 	dropped    atomic.Bool
 	life, wait context.Context // both are canceled when the connection closes, and wait also when the server begins to stop
 	end        func()          // cancels both contexts; set before parked is set
@@ -90,13 +92,8 @@ func newConn(s *Server, l *listener, nc net.Conn, ip string, id uint64) *conn {
 
 // serve reads and handles requests until the connection ends, and cleans up.
 func (k *conn) serve() {
-	err := k.secure()
-	if err == nil {
-		if k.auth == nil {
-			k.listener.counts.authenticated.Add(1)
-		}
-		err = k.loop()
-	}
+	err := k.loop()
+	k.server.reportPanic(k, err)
 	k.releaseFrame()
 	k.releaseResponse()
 	k.endLate(err)
@@ -117,7 +114,15 @@ func (k *conn) serve() {
 	k.server.closed(k, err)
 }
 
-func (k *conn) loop() error {
+// loop returns why the connection ends.
+func (k *conn) loop() (err error) {
+	defer panics.Recover(&err)
+	if err := k.secure(); err != nil {
+		return err
+	}
+	if k.auth == nil {
+		k.listener.counts.authenticated.Add(1)
+	}
 	for {
 		frame, err := k.nextFrame()
 		if err != nil {
@@ -254,6 +259,8 @@ func (k *conn) await(ready <-chan struct{}) {
 	if ready == nil {
 		return
 	}
+	k.paused.Store(true)
+	defer k.paused.Store(false)
 	life, _ := k.park()
 	select {
 	case <-ready:

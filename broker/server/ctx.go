@@ -54,9 +54,8 @@ func (c *Ctx) ReleaseFrame() {
 //
 // The handler must stop waiting when the returned context is done. That happens when the server begins to shut down, so
 // that long polls respond immediately with what they have, and when this server closes the connection, because it is
-// idle, another connection needs its slot, or its principal has no memory left for waiting requests.
-// In the second case c.Context is done too. When the client
-// disconnects, neither context is done. In tests without a connection the result is c.Context.
+// idle, its client has disconnected (noticed within two seconds), another connection needs its slot, or its principal has no
+// memory left for waiting requests. In the second case c.Context is done too. In tests without a connection the result is c.Context.
 func (c *Ctx) Park() context.Context {
 	if c.exchange == nil {
 		return cmp.Or(c.Context, context.Background())

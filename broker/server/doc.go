@@ -20,10 +20,13 @@
 // Server.mu (the listeners; taken before admission.mu), admission.mu (the set of connections), connectionRates.mu (their
 // rates), Budget.mu, conn.mu (the queue of deferred responses). None is held across I/O or a handler.
 //
+// A panic in the goroutines of a connection closes that connection; see package panics for the exceptions.
+//
 // It counts requests, their latencies and errors (times.go, errors.go), connections and authentications, for package metrics.
 //
 // What it does not do: it authorizes nothing, and never looks into records. Like Kafka, it does not read from the socket
-// while a request waits: a wait ends by its own time-out, or after IdleTimeout.
+// while a request waits: a wait ends by its own time-out, after IdleTimeout, or when a periodic check finds that the client has
+// disconnected (run.go).
 //
 // Package throttle measures a request's usage and determines how long its client must pause (quotas.go). The response is
 // then sent immediately, and the connection's goroutine waits before it resumes reading. While no quota is configured,

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"time"
+
+	"github.com/dohle-io/dohle/internal/panics"
 )
 
 // lateResponse is a queued response: one created by Later, or an immediate one that must not overtake it.
@@ -151,13 +153,15 @@ func (k *conn) writeLate() {
 		k.queue, k.queued = k.queue[1:], k.queued-next.bytes
 		k.mu.Unlock()
 		if err := k.writeNext(next); err != nil {
+			k.server.reportPanic(k, err)
 			k.failLate(err)
 		}
 	}
 }
 
 // writeNext waits for one response and writes it. If it has to wait, it first flushes the earlier responses.
-func (k *conn) writeNext(next lateResponse) error {
+func (k *conn) writeNext(next lateResponse) (err error) {
+	defer panics.Recover(&err)
 	a := next.response
 	if a.kind == responseLater {
 		if a.ready == nil || !a.ready() {

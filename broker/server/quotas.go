@@ -92,6 +92,8 @@ func (k *conn) charge(req kmsg.Request, a Response) time.Duration {
 // mute writes the responses to earlier requests and waits. The connection is not read meanwhile (KIP-219), and has no
 // buffer if the client has sent nothing more. It returns early when the connection closes or the server stops.
 func (k *conn) mute(pause time.Duration) {
+	k.paused.Store(true)
+	defer k.paused.Store(false)
 	_, wait := k.park()
 	if k.in.buffered() == 0 {
 		k.in.shrink()

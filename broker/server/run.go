@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dohle-io/dohle/internal/clock"
+	"github.com/dohle-io/dohle/internal/memnet"
 )
 
 // All goroutines of this package start here.
@@ -31,6 +32,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.mu.Unlock()
 	var watch sync.WaitGroup
 	watch.Go(s.watchParked)
+	watch.Go(s.watchAbandoned)
 	<-ctx.Done()
 	s.stop()
 	for _, l := range s.bound() {
@@ -109,9 +111,26 @@ func (s *Server) closeLater(nc net.Conn, pause time.Duration) {
 func (s *Server) watchParked() {
 	within := s.o.IdleTimeout
 	for within > 0 && clock.Sleep(s.stopCtx, s.o.Clock, within/8+1) == nil {
-		s.dropParked(s.o.Clock.Now().Add(-within))
+		for _, k := range s.parkedSince(s.o.Clock.Now().Add(-within)) {
+			k.drop()
+		}
 		if s.o.Quotas != nil {
 			s.o.Quotas.Forget()
+		}
+	}
+}
+
+// abandonedAfter is how long a request waits before the server checks that its client is still connected, and the interval of the checks.
+const abandonedAfter = time.Second
+
+// watchAbandoned closes connections whose client has disconnected while its request waits. Nothing reads from such a connection.
+// Polling from here costs a short wait nothing, whereas a pending read would cost each wait a goroutine.
+func (s *Server) watchAbandoned() {
+	for clock.Sleep(s.stopCtx, s.o.Clock, abandonedAfter) == nil {
+		for _, k := range s.parkedSince(s.o.Clock.Now().Add(-abandonedAfter)) {
+			if memnet.PeerClosed(k.socket.Conn) && k.parked.Load() != 0 && !k.paused.Load() {
+				k.drop()
+			}
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dohle-io/dohle/internal/panics"
 	"github.com/dohle-io/dohle/internal/quota"
 )
 
@@ -25,6 +26,7 @@ type Server struct {
 	admission admission
 	arrivals  connectionRates
 	quiet     limitedLog
+	panicked  limitedLog
 	others    sync.Map // text of an otherProtocol → *limitedLog
 
 	turnedAway atomic.Int32 // connections that closeLater holds
@@ -43,7 +45,7 @@ type Server struct {
 // New returns a server that does not listen yet.
 func New(o Options) *Server {
 	o.defaults()
-	s := &Server{o: o, admission: newAdmission(), quiet: limitedLog{pause: warnInterval}}
+	s := &Server{o: o, admission: newAdmission(), quiet: limitedLog{pause: warnInterval}, panicked: limitedLog{pause: warnInterval}}
 	s.arrivals = connectionRates{clock: o.Clock, began: o.Clock.Now(), rates: map[string]*quota.Rate{}}
 	s.stopCtx, s.stop = context.WithCancel(context.Background())
 	s.reqCtx, s.reqEnd = context.WithCancel(context.Background())
@@ -230,13 +232,14 @@ func (s *Server) admit(l *listener, nc net.Conn) *conn {
 // CloseConnections closes all present connections, also those whose handler does not return. Clients may connect again.
 func (s *Server) CloseConnections() { s.admission.each((*conn).drop) }
 
-// dropParked closes the connections whose request has waited since the given time or longer.
-func (s *Server) dropParked(before time.Time) {
+// parkedSince returns the connections whose request has been waiting since before, or longer.
+func (s *Server) parkedSince(before time.Time) (parked []*conn) {
 	s.admission.each(func(k *conn) {
 		if since := k.parked.Load(); since != 0 && since <= before.UnixNano() {
-			k.drop()
+			parked = append(parked, k)
 		}
 	})
+	return parked
 }
 
 // closed removes a connection, logs why it ended, and calls ConnectionClosed.
@@ -249,6 +252,17 @@ func (s *Server) closed(k *conn, cause error) {
 	}
 	if s.o.ConnectionClosed != nil {
 		s.o.ConnectionClosed(&k.state, k.listener.Name, k.listener.Controller)
+	}
+}
+
+// reportPanic logs err with its stack if it is a recovered panic, at most once in warnInterval.
+func (s *Server) reportPanic(k *conn, err error) {
+	p, ok := errors.AsType[*panics.Error](err)
+	if !ok {
+		return
+	}
+	if _, ok := s.panicked.allow(s.o.Clock.Now()); ok {
+		s.o.Log.Error().Err(p).Str("host", k.ip).Bytes("stack", p.Stack).Msg("failed to handle a request because of a bug; closing its connection")
 	}
 }
 

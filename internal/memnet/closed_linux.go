@@ -1,0 +1,8 @@
+package memnet
+
+import "golang.org/x/sys/unix"
+
+func hungUp(fd uintptr) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+	return err == nil && n > 0
+}

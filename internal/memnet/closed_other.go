@@ -1,0 +1,5 @@
+//go:build !linux
+
+package memnet
+
+func hungUp(uintptr) bool { return false }
