@@ -67,8 +67,14 @@ func (b *broker) reaches(h *history, p *replica.Partition) bool {
 func (b *broker) commitUpTo(i int32, leader *replica.Partition, end int64) {
 	x, h := b.x, b.x.histories[i]
 	for at := h.end(); at < end; at++ {
-		epoch, _ := leader.Log().EpochForOffset(at)
+		epoch, known := leader.Log().EpochForOffset(at)
 		r, ok := h.written[position{epoch, at}]
+		if ranges := leader.Log().CorruptRanges(); !known && len(ranges) > 0 && ranges[0].First <= at && at < ranges[0].End {
+			// The epochs are lost with the first segment. readsBack checks the records after the repair.
+			for epoch, _ = leader.Log().EpochForOffset(ranges[0].End); epoch >= 0 && !ok; epoch-- {
+				r, ok = h.written[position{epoch, at}]
+			}
+		}
 		if !ok {
 			b.fail("partition %d: broker %d commits offset %d of epoch %d, which nobody has written", i, b.id, at, epoch)
 			return
