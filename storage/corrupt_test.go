@@ -568,6 +568,20 @@ func TestARepairBringsBackTheLeaderEpochsOfAMissingFirstSegment(t *testing.T) {
 	}
 }
 
+func TestEmptyBatchesOfARepairDoNotContradictTheLeaderEpochOfItsRecords(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, errors.Join(s.crashed.Remove(filesWith(t, s.crashed, ".log")[1]), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
+	b, l := s.open(t, s.crashed)
+	scrub(b.store)
+	r, kept := l.CorruptRanges()[0], record.Batch(slices.Clone(s.batches[6]))
+	kept.SetPartitionLeaderEpoch(3) // of a leader whose other records compaction has removed
+	require.NoError(t, errors.Join(b.store.Repair(l, []Patch{{First: r.First, End: r.End, Batches: kept}}), b.store.Settle(l)))
+	scrub(b.store)
+	require.Empty(t, l.CorruptRanges())
+	epoch, _ := l.EpochForOffset(kept.BaseOffset())
+	require.EqualValues(t, 3, epoch)
+}
+
 func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 	s := newSample(t)
 	flipBit(t, s.clean, filesWith(t, s.clean, ".log")[0], int64(len(s.batches[0]))+6, 0)

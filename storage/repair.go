@@ -95,6 +95,7 @@ func (l *Log) ManifestPath() string { return l.file(manifestName) }
 func (l *Log) rewrite(v *view, old segment.View, patches []Patch) (err error) {
 	given, size, base := patches, old.Size, old.Base()
 	patches = slices.Clone(given)
+	lastEpoch := int32(-1)
 	for i, p := range patches {
 		r, ok := old.RangeAt(p.First)
 		if !ok || p.End > r.End || p.End <= p.First {
@@ -109,7 +110,7 @@ func (l *Log) rewrite(v *view, old segment.View, patches []Patch) (err error) {
 			base = min(base, e.Header().BaseOffset())
 			whole.First = base
 		}
-		if patches[i], err = l.filled(whole); err != nil {
+		if patches[i], err = l.filled(whole, &lastEpoch); err != nil {
 			return err
 		}
 		patches[i].First = p.First
@@ -170,9 +171,10 @@ func (l *Log) patched(patches []Patch) {
 }
 
 // filled validates the batches of p and returns p with empty batches added for any gap at its beginning or end. Such a gap
-// would otherwise look like missing records.
-func (l *Log) filled(p Patch) (Patch, error) {
+// would otherwise look like missing records. lastEpoch is the largest leader epoch in the patches before p, and is updated.
+func (l *Log) filled(p Patch, lastEpoch *int32) (Patch, error) {
 	first, next := p.End, p.First
+	before, firstEpoch := *lastEpoch, int32(math.MaxInt32)
 	for rest := p.Batches; len(rest) > 0; {
 		e, more, err := record.NextStored(rest)
 		if err != nil {
@@ -188,21 +190,25 @@ func (l *Log) filled(p Patch) (Patch, error) {
 		if next == p.First && e.Magic() < 2 { // its first offset is not known
 			first = next
 		}
+		if e.Magic() == 2 {
+			firstEpoch, *lastEpoch = min(firstEpoch, h.PartitionLeaderEpoch()), max(*lastEpoch, h.PartitionLeaderEpoch())
+		}
 		first, next, rest = min(first, h.BaseOffset()), h.NextOffset(), more
 	}
-	p.Batches = slices.Concat(l.emptyBatches(p.First, first), p.Batches, l.emptyBatches(max(next, first), p.End))
+	p.Batches = slices.Concat(l.emptyBatches(p.First, first, before, firstEpoch), p.Batches, l.emptyBatches(max(next, first), p.End, *lastEpoch, math.MaxInt32))
 	return p, nil
 }
 
-// emptyBatches returns batches without records that cover [first, end), with the leader epochs of these offsets.
-func (l *Log) emptyBatches(first, end int64) (b []byte) {
+// emptyBatches returns batches without records that cover [first, end), with the leader epochs of these offsets. The cache may
+// have been rebuilt without the corrupt range, so the epochs are kept within those of the neighboring batches, lowest and highest.
+func (l *Log) emptyBatches(first, end int64, lowest, highest int32) (b []byte) {
 	for first < end {
 		epoch, next := l.view.Load().epochs.at(first)
 		next = min(next, end, first+math.MaxInt32)
 		o := record.NewOptions()
 		o.BaseOffset = first
 		empty := record.Empty(o, next-1, record.NoTimestamp)
-		empty.SetPartitionLeaderEpoch(epoch)
+		empty.SetPartitionLeaderEpoch(min(max(epoch, lowest), highest))
 		b, first = append(b, empty...), next
 	}
 	return b
