@@ -71,7 +71,7 @@ type brokerKey struct {
 	epoch int64
 }
 
-// scrubEvent is the result of Quorum.Scrub.
+// scrubEvent is the result of Quorum.Scrub, or corruption that the quorum has found by a read.
 type scrubEvent struct {
 	below   int64
 	corrupt bool
@@ -141,6 +141,11 @@ func (c *Controller) LeaderChanged(leader, epoch int32) {
 	c.leader.Store(leader)
 	c.post(event{leader: &leaderEvent{leader, epoch}})
 }
+
+// LogCorrupt implements quorum.RepairListener.
+func (c *Controller) LogCorrupt(below int64) { c.post(event{scrubbed: &scrubEvent{below, true}}) }
+
+var _ quorum.RepairListener = (*Controller)(nil)
 
 // ConnectionClosed must be called when a connection is closed. A broker whose last heartbeat arrived on it is fenced
 // immediately if new connections to it fail with "connection refused", because its process has exited.

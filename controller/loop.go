@@ -98,8 +98,13 @@ func (l *loop) commit(e event) error {
 // scrubbed handles the result of a pass over the metadata log. A snapshot needs a record after the corrupt ones, which an idle
 // cluster may not write.
 func (l *loop) scrubbed(ctx context.Context, e event) {
-	l.lastScrub, l.scrubAt = *e.scrubbed, e.at.Add(l.scrubEvery())
-	if l.lastScrub.corrupt && l.active {
+	if l.scrubAt = e.at.Add(l.scrubEvery()); !e.scrubbed.corrupt {
+		return
+	}
+	if !l.lastScrub.corrupt || e.scrubbed.below > l.lastScrub.below {
+		l.lastScrub = *e.scrubbed
+	}
+	if l.active {
 		l.perform(ctx, Decision{Records: []metadata.Record{&metadata.NoOpRecord{}}}, nil)
 	}
 }

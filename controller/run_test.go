@@ -507,3 +507,14 @@ func TestAnIdleControllerWritesASnapshotWhenItsLogIsCorrupt(t *testing.T) {
 		require.Equal(t, []quorum.SnapshotID{{EndOffset: end + 1, Epoch: 1}}, q.snapshots)
 	})
 }
+
+func TestAControllerWritesASnapshotWhenAReadFindsCorruption(t *testing.T) {
+	running(t, func(t *testing.T, c *Controller, q *fakeQuorum) {
+		q.lead(1)
+		synctest.Wait()
+		end := q.LogEndOffset()
+		c.LogCorrupt(end)
+		synctest.Wait()
+		require.Equal(t, []quorum.SnapshotID{{EndOffset: end + 1, Epoch: 1}}, q.snapshots)
+	})
+}

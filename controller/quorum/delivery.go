@@ -52,6 +52,18 @@ func (d *delivery) fresh() []*subscriber {
 	return list
 }
 
+// repairListener returns the first listener that is a RepairListener, or nil.
+func (d *delivery) repairListener() RepairListener {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range d.listeners {
+		if l, ok := s.l.(RepairListener); ok {
+			return l
+		}
+	}
+	return nil
+}
+
 func signal(wake chan struct{}) {
 	select {
 	case wake <- struct{}{}:

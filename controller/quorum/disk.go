@@ -34,7 +34,8 @@ type disk struct {
 	closed     bool        // closed by loop.repair
 	sincePoint int         // bytes appended since the recovery point was written
 
-	corruptBelow *int64 // Node.Scrub has found corruption below this offset, or in a snapshot; only used by the loop
+	corruptBelow *int64         // there is corruption below this offset, or in a snapshot; only used by the loop
+	requested    *repairRequest // the request for a snapshot that replaces it; only used by the loop
 
 	mu        sync.Mutex
 	snapshots []SnapshotID // sorted

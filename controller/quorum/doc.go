@@ -67,7 +67,10 @@
 // its log and is recovering. The only controller returns an error with path and reason instead, and so does any node for a
 // kraft.version above 1. A failed write or fsync ends Run; nothing is retried.
 //
-// Node.Scrub finds corruption while the state is still in memory, and has it replaced by a new snapshot (scrub.go).
+// Node.Scrub finds corruption while the state is still in memory, and has it replaced by a new snapshot (scrub.go). The same
+// is tried first for corruption that is found by retention or by a read for another node.
+//
+// A snapshot with the content of another one is corrupt: its header repeats the file's name in a tagged field.
 //
 // # Goroutines and locks
 //

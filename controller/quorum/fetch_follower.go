@@ -60,8 +60,12 @@ func (c *Core) onFetchResponse(req *kmsg.FetchRequest, resp *kmsg.FetchResponse)
 		if p.SnapshotID.Epoch < 0 || p.SnapshotID.EndOffset < 0 || !c.mayCutAt(p.SnapshotID.EndOffset) {
 			return false
 		}
+		id := SnapshotID{p.SnapshotID.EndOffset, p.SnapshotID.Epoch}
+		if f.snapshot != nil && *f.snapshot == id {
+			return false // the leader responded as a bootstrap server after a failed FetchSnapshot: back off
+		}
 		f.dropSnapshot(c)
-		if id := (SnapshotID{p.SnapshotID.EndOffset, p.SnapshotID.Epoch}); !c.log.hasSnapshot(id) {
+		if !c.log.hasSnapshot(id) {
 			f.snapshot, f.position = &id, 0
 			c.logf("fetching metadata snapshot %s from node %d", id, c.state.LeaderID)
 		} else if id.EndOffset > c.log.End {

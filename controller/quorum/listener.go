@@ -42,3 +42,10 @@ type CatchUpListener interface {
 	// CaughtUp may be called repeatedly, with or without new deliveries in between.
 	CaughtUp()
 }
+
+// A RepairListener is a Listener that can write a snapshot of the state that it has in memory.
+type RepairListener interface {
+	// LogCorrupt asks for a snapshot that ends above the offset below, like the result of Node.Scrub. It is called by the
+	// node's loop, concurrently with the other methods, and must not block.
+	LogCorrupt(below int64)
+}

@@ -205,12 +205,13 @@ func hasMetaProperties(o *Options) bool {
 // replaceable reports whether another controller has the log.
 func (l *loop) replaceable() bool { return l.o.Observer || l.core.marks.Shared }
 
-// cannotServe handles an error from reading the log or a snapshot for another node. Corruption triggers a repair if another
-// controller has the log. The only controller raises an alert and keeps running, because it has the metadata in memory.
+// cannotServe handles an error from reading the log or a snapshot for another node. Corruption is replaced by a snapshot
+// from memory. If that fails, the log is fetched again; the only controller raises an alert instead and keeps running.
 func (l *loop) cannotServe(err error) {
 	switch {
 	case !isCorrupt(err):
 		l.o.Log.Error().Err(err).Msg("failed to read the metadata log for another node")
+	case l.repairsFromMemory(err):
 	case l.replaceable():
 		l.inbox.put(&op{kind: opCorrupt, disk: l.disk, cause: err})
 	default:
@@ -326,7 +327,7 @@ func (d *disk) fallBack(o *Options) error {
 	return nil
 }
 
-// verifySnapshot reads a snapshot file to its end.
+// verifySnapshot reads a snapshot file to its end, and checks that it is the snapshot id.
 func (d *disk) verifySnapshot(id SnapshotID, ending string) error {
 	s, err := openSnapshotFile(d.fs, d.snapshotName(id, ending), d.codecs)
 	if err != nil {
@@ -334,7 +335,14 @@ func (d *disk) verifySnapshot(id SnapshotID, ending string) error {
 	}
 	defer s.close()
 	var last record.ControlType
+	first := true
 	for b, err := range s.batches() {
+		if err == nil && first {
+			if err := checkSnapshotID(b, id); err != nil {
+				return corruptError{s.corruptAt(0, err.Error())}
+			}
+			first = false
+		}
 		if last = record.ControlSnapshotHeader; err == nil && b.IsControl() {
 			last, err = lastControl(b)
 		}

@@ -297,16 +297,16 @@ func (l *loop) show() {
 	v := &view{hw: l.core.HighWatermark(), end: l.core.Log().End, kraft: l.core.KRaftSupported()}
 	v.leader, v.epoch, v.addr, v.known = l.core.Leader()
 	v.epochStart, v.leads = l.core.LeaderSince()
+	if l.disk.refetching && v.hw >= 0 && !l.core.marks.Recovering {
+		l.disk.refetching = false
+		l.o.Alerts.Clear(alert.MetadataCorrupt, l.disk.dir)
+	}
 	if old := l.shown.Load(); *old == *v {
 		return
 	}
 	l.shown.Store(v)
 	if v.hw >= 0 {
 		l.disk.log.UpdateHighWatermark(v.hw)
-		if l.disk.refetching && !l.core.marks.Recovering {
-			l.disk.refetching = false
-			l.o.Alerts.Clear(alert.MetadataCorrupt, l.disk.dir)
-		}
 		l.commits.advance(v.hw)
 	}
 	l.out.update(v)
@@ -357,12 +357,8 @@ func (l *loop) read(r Reply) {
 
 func (l *loop) readSnapshot(p *kmsg.FetchSnapshotResponseTopicPartition, id SnapshotID, at int64, n int) int16 {
 	f, err := openSnapshot(l.o.FS, l.disk.dir, id, l.o.Codecs)
-	if errors.Is(err, fs.ErrNotExist) {
-		l.cannotServe(corruptError{err})
-		return kerr.SnapshotNotFound.Code
-	}
-	if err != nil {
-		l.o.Log.Error().Err(err).Msg("failed to open a metadata snapshot for a follower")
+	if err != nil { // for a missing file too: after SNAPSHOT_NOT_FOUND the follower would ask for it again at once
+		l.cannotServe(readError(err))
 		return kerr.UnknownServerError.Code
 	}
 	defer f.close()
@@ -412,7 +408,9 @@ func (l *loop) clean() error {
 	changed, gone, err := l.disk.clean(l.o.Limits, l.o.Clocks.Broker.Now().UnixMilli())
 	if err != nil {
 		if errors.Is(err, errCorruptSnapshot) || errors.Is(err, fs.ErrNotExist) {
-			err = corruptError{err}
+			if err = (corruptError{err}); l.repairsFromMemory(err) {
+				return nil
+			}
 		}
 		return fmt.Errorf("cleaning the metadata log: %w", err)
 	}

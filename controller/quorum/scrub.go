@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/dohle-io/dohle/internal/alert"
 	"github.com/dohle-io/dohle/internal/vfs"
@@ -30,10 +31,7 @@ func (n *Node) Scrub(ctx context.Context) (below int64, corrupt bool) {
 	if n.ask(context.Background(), func() {
 		// Otherwise the files were deleted or replaced while they were read.
 		if corrupt = d == n.disk.Load() && start == d.log.LogStartOffset() && slices.Equal(snapshots, d.listSnapshots()); corrupt {
-			if rolled = d.log.Roll(); rolled == nil {
-				below = d.log.LogEndOffset()
-				d.corruptBelow = &below
-			}
+			below, rolled = d.isolateCorrupt()
 		}
 	}) != nil || !corrupt {
 		return 0, false
@@ -42,8 +40,51 @@ func (n *Node) Scrub(ctx context.Context) (below int64, corrupt bool) {
 		n.o.Log.Error().Err(rolled).AnErr("corruption", cause).Msg("the metadata log is corrupt, and a new segment cannot be created")
 		return 0, false
 	}
-	n.o.Log.Warn().Err(cause).Msg("the metadata log or its snapshot is corrupt; replacing both with a new snapshot from memory")
+	n.o.Log.Warn().Err(cause).Msg(replacingCorrupt)
 	return below, true
+}
+
+const replacingCorrupt = "the metadata log or its snapshot is corrupt; replacing both with a new snapshot from memory"
+
+// isolateCorrupt starts a new segment and returns its base offset. The next snapshot above it deletes everything older.
+func (d *disk) isolateCorrupt() (below int64, err error) {
+	if err := d.log.Roll(); err != nil {
+		return 0, err
+	}
+	below = d.log.LogEndOffset()
+	d.corruptBelow = &below
+	return below, nil
+}
+
+// repairTimeout limits the wait for a snapshot from memory. The snapshot needs a new committed record, and there is none if
+// the followers that are needed for a majority cannot fetch past the corruption.
+const repairTimeout = 30 * time.Second
+
+// repairRequest says when a RepairListener was asked for a snapshot.
+type repairRequest struct {
+	epoch int32
+	at    time.Time
+}
+
+// repairsFromMemory handles corruption that a read has found as Scrub does, so that the node stays a voter with all its
+// records. It returns false if there is no RepairListener, or no snapshot after repairTimeout in one epoch.
+func (l *loop) repairsFromMemory(cause error) bool {
+	d, epoch := l.disk, l.core.state.Epoch
+	if r := d.requested; r != nil && r.epoch == epoch {
+		return l.now().Sub(r.at) < repairTimeout
+	}
+	listener := l.out.repairListener()
+	if listener == nil {
+		return false
+	}
+	below, err := d.isolateCorrupt()
+	if err != nil {
+		return false
+	}
+	d.requested = &repairRequest{epoch, l.now()}
+	l.o.Log.Warn().Err(cause).Msg(replacingCorrupt)
+	listener.LogCorrupt(below)
+	return true
 }
 
 // verify reads the last of snapshots and the segments up to offset end, of which start is the lowest that must exist. It bypasses
@@ -117,13 +158,13 @@ func (d *disk) verifySegment(ctx context.Context, name string, offset, end int64
 	return offset, nil
 }
 
-// dropCorrupt deletes the log and the snapshots before the new snapshot id, if that replaces the corruption that Scrub has found.
+// dropCorrupt deletes the log and the snapshots before the new snapshot id, if that replaces the corruption that was found.
 func (l *loop) dropCorrupt(id SnapshotID) error {
 	d := l.disk
 	if d.corruptBelow == nil || id.EndOffset <= *d.corruptBelow {
 		return nil
 	}
-	d.corruptBelow = nil
+	d.corruptBelow, d.requested = nil, nil
 	err := d.dropLogBelow(id.EndOffset)
 	if err == nil {
 		err = d.dropSnapshotsBefore(id)

@@ -36,9 +36,7 @@ func beginSnapshot(fsys vfs.FS, dir string, id SnapshotID, nowMs, lastTimestamp 
 		return nil, err
 	}
 	b := controlBatch(0, id.Epoch)
-	h := record.NewSnapshotHeaderRecord()
-	h.LastContainedLogTimestamp = lastTimestamp
-	b.AddControl(nowMs, record.ControlSnapshotHeader, h.AppendTo(nil, 0))
+	b.AddControl(nowMs, record.ControlSnapshotHeader, snapshotHeader(id, lastTimestamp))
 	if m.HasVersion && m.KRaftVersion > 0 {
 		addMembership(b, nowMs, m.KRaftVersion, m.Voters, m.HasVoters)
 	}

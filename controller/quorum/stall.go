@@ -78,8 +78,11 @@ func (l *loop) watchContact() {
 	case c.lost.IsZero():
 		c.lost = now
 	case now.Sub(c.lost) > 4*l.o.Timeouts.Election && !l.leaderless.Swap(true):
-		voters := l.core.voters().ids()
-		l.o.Log.Warn().Ints32("controllers", voters).Int("needed", len(voters)/2+1).Msgf("%v. %s", errLeaderless, WithoutController)
+		line := l.o.Log.Warn()
+		if voters := l.core.voters().ids(); len(voters) > 0 { // a dynamic quorum's voters are unknown while the log is empty
+			line = line.Ints32("controllers", voters).Int("needed", len(voters)/2+1)
+		}
+		line.Msgf("%v. %s", errLeaderless, WithoutController)
 	}
 }
 
