@@ -582,6 +582,21 @@ func TestEmptyBatchesOfARepairDoNotContradictTheLeaderEpochOfItsRecords(t *testi
 	require.EqualValues(t, 3, epoch)
 }
 
+func TestARepairedBatchOverrulesTheLeaderEpochOfAnEarlierRepairsEmptyBatch(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, errors.Join(s.crashed.Remove(filesWith(t, s.crashed, ".log")[1]), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
+	b, l := s.open(t, s.crashed)
+	scrub(b.store)
+	r, kept := l.CorruptRanges()[0], record.Batch(slices.Clone(s.batches[6]))
+	kept.SetPartitionLeaderEpoch(3)
+	gap := Patch{First: kept.NextOffset(), End: r.End}
+	for _, p := range []Patch{gap, {First: r.First, End: gap.First, Batches: kept}, gap} {
+		require.NoError(t, errors.Join(b.store.Repair(l, []Patch{p}), b.store.Settle(l)))
+		scrub(b.store)
+	}
+	require.Empty(t, l.CorruptRanges())
+}
+
 func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 	s := newSample(t)
 	flipBit(t, s.clean, filesWith(t, s.clean, ".log")[0], int64(len(s.batches[0]))+6, 0)

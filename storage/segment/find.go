@@ -250,17 +250,25 @@ func (v View) Epochs(visit func(epoch int32, offset int64)) (err error) {
 	}
 	defer v.release()
 	var failed error
+	previous := int32(-1)
+	header := func(h record.Batch) {
+		// The epoch of an empty batch from a repair is a guess, so it does not speak against the batch before it.
+		if epoch := h.PartitionLeaderEpoch(); epoch >= previous || h.Count() > 0 || h.HasProducerID() {
+			visit(epoch, h.BaseOffset())
+			previous = epoch
+		}
+	}
 	visitOdd := func(before int64) {
 		for ; len(odd) > 0 && odd[0].Pos < before && failed == nil; odd = odd[1:] {
 			_, failed = v.headersIn(f, odd[0].Pos, odd[0].EndPos, func(h record.Batch, _ int64) bool {
-				visit(h.PartitionLeaderEpoch(), h.BaseOffset())
+				header(h)
 				return false
 			})
 		}
 	}
 	_, err = v.headers(f, 0, v.ordered(&failed, func(h record.Batch, pos int64) bool {
 		visitOdd(pos)
-		visit(h.PartitionLeaderEpoch(), h.BaseOffset())
+		header(h)
 		return failed == nil
 	}))
 	visitOdd(v.Size)
