@@ -180,3 +180,17 @@ func TestABatchThatMovesOntoTheRecoveryPointIsACorruptRangeAfterACrash(t *testin
 	require.EqualValues(t, 3, g.l.LogEndOffset())
 	require.Equal(t, []int64{0}, g.unreadable())
 }
+
+func TestAMovedBatchIsNoticedWhenTheSegmentAfterItIsMissing(t *testing.T) {
+	g := newGappy(t)
+	require.NoError(t, g.l.Roll())
+	g.move(40, 44)
+	_, err := g.l.AppendAsLeader(batchOf(1, 1, 10), 0, AppendOptions{Origin: record.Coordinator})
+	require.NoError(t, errors.Join(err, g.store.Close()))
+	require.NoError(t, g.disk.Remove(filesWith(t, g.disk, ".log")[2]))
+	g.restart(false)
+	g.l.VerifyEnd()
+	require.NoError(t, g.store.Reload(g.l))
+	g.l = g.log()
+	require.Equal(t, []int64{40}, g.unreadable())
+}

@@ -143,7 +143,7 @@ func (m *manifest) expect(list []*segment.Segment) {
 	for _, s := range m.segments {
 		if i := segment.Floor(list, s.Base); i >= 0 && list[i].Base() == s.Base {
 			if i == len(list)-1 && s.FirstCRC != segment.Unknown { // the later segments are missing, so this one becomes active and will grow
-				s.FirstCRC, s.Gaps = segment.Unknown, segment.Gaps{}
+				s.FirstCRC = segment.Unknown
 			}
 			list[i].Expect(s)
 		}
