@@ -103,6 +103,8 @@ func (p *Partition) appendFetchedLocked(at Position, f Fetched) (moved bool, err
 	p.fetchedUpTo(st, f)
 	if p.log.UpdateHighWatermark(f.HighWatermark) {
 		moved = true
+		epoch, _ := p.log.EpochForOffset(p.log.HighWatermark() - 1)
+		p.inherited.Store(epoch < at.LeaderEpoch)
 		if p.log.LogEndOffset() >= f.HighWatermark {
 			p.log.MarkCaughtUp(f.Age)
 		}

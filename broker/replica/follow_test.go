@@ -45,6 +45,21 @@ func TestFollowerSyncsWhatFlushMessagesAsksForBeforeItFetchesAgain(t *testing.T)
 	require.EqualValues(t, 4, p.Log().HighWatermark())
 }
 
+func TestANewLeaderSavesItsEpochIfItsPredecessorCommittedInheritedRecords(t *testing.T) {
+	for _, inherited := range []bool{false, true} {
+		disk := vfs.NewMem()
+		r := newRig(t, disk)
+		p := r.topic("t", 2, 3, 1)
+		if inherited {
+			r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Leader = 3 })
+		}
+		require.NoError(t, p.AppendFetched(following(t, p), fetched(t, 0, 2, 0)))
+		r.change(p.TopicID(), func(c *metadata.PartitionChangeRecord) { c.Leader = 1 })
+		_, err := disk.Stat(p.Log().Path() + "/leader-epoch-checkpoint")
+		require.Equal(t, inherited, err == nil)
+	}
+}
+
 func TestAFollowerWithoutSpaceTakesTheLogStartOfItsLeader(t *testing.T) {
 	disk := vfs.NewFault(vfs.NewMem())
 	p := newRig(t, disk).topic("t", 2, 1)

@@ -64,6 +64,9 @@ type Partition struct {
 	behind   atomic.Int64 // records that a follower did not have yet after its last fetch
 	compared atomic.Int32 // leader epoch in which a follower's log was last compared with its leader's, -1 = none
 
+	// inherited is set if the high watermark of a follower was last raised by a leader that had not written the record below it.
+	inherited atomic.Bool
+
 	recovery      atomic.Pointer[recovery] // nil unless the replica is incomplete
 	unreadableEnd int64                    // highest offset that any log of an unreadable replica is known to have reached
 	unreadable    bool                     // the replica is offline, and its records must be considered lost
@@ -192,8 +195,9 @@ func (p *Partition) becomeLeader(r registration) error {
 			}
 		}
 		// This leader may commit records of earlier epochs without writing one of its own. In an election that compares
-		// logs, only its epoch then shows that they supersede the longer log of an intermediate leader.
-		if newLeader && len(r.replicas) > 1 && p.log.HighWatermark() < st.EpochStart {
+		// logs, only its epoch then shows that they supersede the longer log of an intermediate leader. The same
+		// applies if the previous leader has committed such records: it drops its own epoch when it follows this one.
+		if newLeader && len(r.replicas) > 1 && (p.log.HighWatermark() < st.EpochStart || p.inherited.Load()) {
 			if err := p.log.SaveEpochs(); err != nil {
 				return err
 			}
