@@ -17,10 +17,11 @@ import (
 // controller to take it out of the ISR and ELR. It is complete again when it has caught up with a leader, or when an unclean election
 // has accepted the loss.
 type recovery struct {
-	leaderEpoch int32       // only elections in later epochs take the loss into account
-	leftISR     atomic.Bool // the replica has been out of the ISR since the loss
-	confirmed   int64       // offset that the lost log had reported to the leader of leaderEpoch, which may still add it to the ISR on that basis
-	requested   int64       // the same if no response has arrived; the lost log may then have diverged, and the leader's may be shorter
+	leaderEpoch   int32       // only elections in later epochs take the loss into account
+	electedBefore atomic.Bool // it is still the recovering leader of an election before the loss, perhaps in a later epoch
+	leftISR       atomic.Bool // the replica has been out of the ISR since the loss
+	confirmed     int64       // offset that the lost log had reported to the leader of leaderEpoch, which may still add it to the ISR on that basis
+	requested     int64       // the same if no response has arrived; the lost log may then have diverged, and the leader's may be shorter
 }
 
 // Incomplete reports whether the replica lacks records that it once had.
@@ -68,6 +69,7 @@ func (m *Manager) opened(p, old *Partition, reg *metadata.Partition, plan lifecy
 		return
 	}
 	r := &recovery{leaderEpoch: reg.LeaderEpoch}
+	r.electedBefore.Store(m.electedUncleanly(reg))
 	if old != nil && old.log != nil {
 		if was := old.recovery.Load(); was != nil && was.leaderEpoch == reg.LeaderEpoch {
 			r.confirmed, r.requested = was.confirmed, was.requested
@@ -105,11 +107,17 @@ func (m *Manager) trackRecovery(p *Partition, reg *metadata.Partition) {
 	if !slices.Contains(reg.ISR, m.o.NodeID) {
 		r.leftISR.Store(true)
 	}
-	if reg.Leader == m.o.NodeID && reg.LeaderEpoch > r.leaderEpoch && reg.LeaderRecoveryState == metadata.LeaderRecovering {
+	if !m.electedUncleanly(reg) {
+		r.electedBefore.Store(false)
+	} else if !r.electedBefore.Load() && reg.LeaderEpoch > r.leaderEpoch {
 		m.o.Log.Warn().Stringer("partition", p.tp).Int64("log_end", p.log.LogEndOffset()).
 			Msg("unclean election made an incomplete replica the leader; records beyond its log end offset are lost")
 		p.recovered()
 	}
+}
+
+func (m *Manager) electedUncleanly(reg *metadata.Partition) bool {
+	return reg.Leader == m.o.NodeID && reg.LeaderRecoveryState == metadata.LeaderRecovering
 }
 
 // fetchedUpTo ends the recovery of a follower that has reached its leader's high watermark. The replica must first have left

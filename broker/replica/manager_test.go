@@ -364,6 +364,25 @@ func TestAnElectionThatMayRestOnTheReportOfALostLogDoesNotAcceptTheLoss(t *testi
 	require.True(t, r.m.LogReports()[0].Incomplete)
 }
 
+func TestANewEpochOfTheSameRecoveringLeaderDoesNotAcceptTheLoss(t *testing.T) {
+	r := newRig(t, vfs.NewMem())
+	p := r.topic("t", 1, 2)
+	_, err := r.append(p, AcksLeader)
+	require.NoError(t, err)
+	elect := func(c *metadata.PartitionChangeRecord) {
+		c.Leader, c.Isr, c.LeaderRecoveryState = 1, []int32{1}, metadata.LeaderRecovering
+	}
+	r.change(p.TopicID(), elect)
+	require.NoError(t, r.fs.RemoveAll(p.Log().Path()))
+	r.store.CheckPresence()
+	r.m.DirsChanged()
+
+	r.change(p.TopicID(), elect) // as at the end of a reassignment
+	p, err = r.m.ByID(p.TopicID(), 0)
+	require.NoError(t, err)
+	require.True(t, p.Incomplete())
+}
+
 func TestRecordsThatAKillHasLeftUnflushedAreFlushedBeforeTheyAreServed(t *testing.T) {
 	disk := vfs.NewMem()
 	r := newRig(t, disk)
