@@ -597,6 +597,31 @@ func TestARepairedBatchOverrulesTheLeaderEpochOfAnEarlierRepairsEmptyBatch(t *te
 	require.Empty(t, l.CorruptRanges())
 }
 
+func TestAnEmptyBatchWithoutALeaderEpochDoesNotContradictTheRebuiltEpochs(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, errors.Join(s.crashed.Remove(filesWith(t, s.crashed, ".log")[0]), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
+	b, l := s.open(t, s.crashed)
+	for _, p := range []Patch{{First: 2, End: l.CorruptRanges()[0].End}, {First: 0, End: 2, Batches: s.batches[0]}} {
+		require.NoError(t, errors.Join(b.store.Repair(l, []Patch{p}), b.store.Settle(l)))
+	}
+	scrub(b.store)
+	require.Empty(t, b.store.Unsettled())
+}
+
+func TestTheListOfCorruptSegmentsShowsThatTheFirstOneIsMissing(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, errors.Join(s.crashed.Remove(firstLog), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
+	b, l := s.open(t, s.crashed)
+	missing := offsetsOf(l.CorruptRanges())
+	require.NoError(t, b.store.Close())
+	for _, suffix := range segment.Suffixes {
+		_ = s.crashed.Remove(strings.TrimSuffix(firstLog, ".log") + suffix)
+	}
+	require.NoError(t, s.crashed.Remove("/data/t-0/"+manifestName))
+	_, l = s.open(t, s.crashed)
+	require.Equal(t, missing, offsetsOf(l.CorruptRanges()))
+}
+
 func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 	s := newSample(t)
 	flipBit(t, s.clean, filesWith(t, s.clean, ".log")[0], int64(len(s.batches[0]))+6, 0)

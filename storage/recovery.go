@@ -91,6 +91,9 @@ func (l *Log) load(s loadState) error {
 		case s.knownStart && (!s.clean || s.recoveryPoint > s.logStart), !hasEpochs && s.recoveryPoint == 0 && !l.TopicID().IsZero(): // in the second case the log was never flushed
 			start = s.logStart
 		}
+		if known := l.knownFaults().segments; len(known) > 0 && !deleting { // the epochs may have been rebuilt without a missing first segment
+			start = min(start, max(slices.Min(known), s.logStart))
+		}
 		if err := l.markMissing(files, &m, missingSegments(files, &m, s.logStart, start)); err != nil {
 			return err
 		}

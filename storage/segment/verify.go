@@ -117,9 +117,10 @@ func (h *Home) epochAt(offset int64) (epoch int32, end int64) {
 	return -1, noEnd
 }
 
-// contradicts reports whether the leader epoch of batch h differs from cached, the epoch cache's value for it.
+// contradicts reports whether the leader epoch of batch h differs from cached, the epoch cache's value for it. An empty
+// batch has no epoch if a repair wrote it while the cache had none.
 func contradicts(h record.Batch, cached int32) bool {
-	return cached >= 0 && h.Magic() == 2 && h.PartitionLeaderEpoch() != cached
+	return cached >= 0 && h.Magic() == 2 && h.PartitionLeaderEpoch() != cached && (h.PartitionLeaderEpoch() != -1 || h.Count() > 0)
 }
 
 // finish checks the batches before and after the verified ones, where that is needed to trust their base offsets. The first
