@@ -244,7 +244,8 @@ func (l *loop) request(ctx context.Context, e event) {
 	}
 	if l.perform(ctx, d, r) {
 		if len(d.Records) > 0 {
-			l.o.Log.Debug().Str("request", protocol.NameOf(r.req.Key())).Int("records", len(d.Records)).Str("client", r.call.ClientID).Str("host", r.call.ClientHost).Msg("decided")
+			l.o.Log.Debug().Str("request", protocol.NameOf(r.req.Key())).Int("records", len(d.Records)).Str("client", r.call.ClientID).
+				Str("host", r.call.ClientHost).Msg("request changed the metadata")
 		}
 		l.logChanges(before, d, r)
 		if l.active && r.req.Key() == kmsg.BrokerHeartbeat.Int16() {
@@ -261,7 +262,7 @@ func (l *loop) decideRequest(e event) (d Decision) {
 		d = decide(l.state(e.at), e.request.call, e.request.req)
 	}()
 	if p, ok := errors.AsType[*panics.Error](err); ok {
-		l.o.Log.Error().Err(p).Bytes("stack", p.Stack).Msg("failed to handle a request because of a bug")
+		l.o.Log.Error().Err(p).Bytes("stack", p.Stack).Msg("failed to handle a request because of a bug; the client gets UNKNOWN_SERVER_ERROR")
 		return Decision{Reply: ErrorResponse(e.request.req, kerr.UnknownServerError, nil)}
 	}
 	return d
@@ -405,7 +406,7 @@ func (l *loop) prepare(d Decision) ([]batch, *metadata.Delta, *apiError) {
 			err = delta.Replay(next+int64(i), l.epoch, read)
 		}
 		if err != nil {
-			l.o.Log.Error().Err(err).Msg("failed to apply generated metadata records")
+			l.o.Log.Error().Err(err).Msg("failed to apply generated metadata records; they are not written")
 			return nil, nil, plain(kerr.UnknownServerError)
 		}
 	}

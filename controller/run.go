@@ -256,7 +256,8 @@ func (l *loop) snapshot() {
 		defer close(done)
 		err := l.o.Quorum.WriteSnapshot(img.Offset+1, img.Epoch, img.AppendTime, img.WriteSnapshot)
 		if err != nil && !errors.Is(err, kerr.BrokerNotAvailable) { // BrokerNotAvailable means that the node is shutting down
-			l.o.Log.Error().Err(err).Int64("offset", img.Offset).Msg("failed to write metadata snapshot")
+			l.o.Log.Error().Err(err).Int64("offset", img.Offset).
+				Msg("failed to write metadata snapshot; the metadata log grows until a later snapshot succeeds")
 		}
 	}()
 }

@@ -48,7 +48,7 @@ func (s *Shards[M]) load(ctx context.Context, sh *shard[M]) (unreadable bool) {
 		log.Info().Err(err).Msg("coordinator not loaded: no longer the leader")
 		sh.resign()
 	case err != nil: // the partition has no coordinator now, and its clients get NOT_COORDINATOR
-		log.Error().Err(err).Int64("offset", l.at).Msg("failed to load coordinator")
+		log.Error().Err(err).Int64("offset", l.at).Msg("failed to load coordinator; clients of this partition get NOT_COORDINATOR")
 		sh.resign()
 	default:
 		log.Debug().Int("records", l.count).Dur("took", s.o.Clocks.Real.Now().Sub(began)).Msg("coordinator loaded")

@@ -215,7 +215,8 @@ func (sh *shard[M]) settleLocked(r Result) {
 	if r.Then != nil {
 		then := r.Then()
 		if len(then.Records) > 0 {
-			sh.all.o.Log.Error().Int32("partition", sh.partition).Msg("coordinator resigns: Result.Then returned records")
+			sh.all.o.Log.Error().Int32("partition", sh.partition).
+				Msg("coordinator resigns: internal error, please report it: a step that must not write returned records")
 			sh.failLocked()
 			return
 		}

@@ -188,7 +188,7 @@ func (o *segmentOwner) Inspected(seg *segment.Segment, err error) {
 	ranges := seg.Ranges()
 	for _, r := range ranges {
 		l.Logger.Warn().Stringer("partition", l.tp).Str("offsets", r.Offsets()).Str("file", l.file(segment.Name(seg.Base(), segment.LogSuffix))).
-			Int64("position", r.Pos).Str("reason", r.Reason).Msg("corrupt records detected")
+			Int64("position", r.Pos).Str("reason", r.Reason).Msg("corrupt records detected; they cannot be read from this replica until they are repaired")
 	}
 	l.changeFaults(func(f *faults) {
 		f.segments = slices.DeleteFunc(f.segments, func(base int64) bool { return base == seg.Base() })
@@ -429,7 +429,8 @@ func (l *Log) markMissing(files map[string]int64, m *manifest, bases []int64) er
 			return fmt.Errorf("record that %s is missing: %w", name, err)
 		}
 		files[name], l.unsynced = int64(len(content)), entriesChanged
-		l.Logger.Warn().Stringer("partition", l.tp).Str("file", l.file(name)).Msg("log segment is missing")
+		l.Logger.Warn().Stringer("partition", l.tp).Str("file", l.file(name)).
+			Msg("log segment is missing; its records cannot be read from this replica until they are repaired")
 	}
 	return nil
 }

@@ -372,7 +372,7 @@ func (l *Log) ensureDirLocked() error {
 // rejectName returns the error for a partition whose name is not usable as a directory name on this file system. The log
 // directory stays online.
 func (l *Log) rejectName(why error) error {
-	l.Logger.Warn().Err(why).Stringer("partition", l.tp).Msg("topic name cannot be used on this file system")
+	l.Logger.Warn().Err(why).Stringer("partition", l.tp).Msg("topic name cannot be used on this file system; the partition's log is not created")
 	return fmt.Errorf("%w: %w", kerr.InvalidTopicException, why)
 }
 

@@ -118,7 +118,7 @@ func (s *Store) deleteOldSegments(dirs []*logdir.Dir) (n int) {
 		k, err := l.DeleteOldSegments()
 		n += k
 		if err != nil {
-			s.Logger.Warn().Err(err).Str("partition", l.home().Partition).Msg("failed to apply retention")
+			s.Logger.Warn().Err(err).Str("partition", l.home().Partition).Msg("failed to apply retention; old segments stay until the next check")
 		} else if k > 0 {
 			s.Logger.Debug().Str("partition", l.home().Partition).Int("segments", k).Int64("log_start", l.LogStartOffset()).Msg("old segments deleted")
 		}
@@ -179,7 +179,7 @@ func (s *Store) removeDue(dirs []*logdir.Dir) {
 			}
 		}
 		if err != nil && !isNotExist(err) {
-			s.Logger.Warn().Err(err).Str("file", r.name).Msg("failed to remove a deleted file")
+			s.Logger.Warn().Err(err).Str("file", r.name).Msg("failed to remove a deleted file; it may still use disk space")
 		}
 	}
 }

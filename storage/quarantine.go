@@ -55,7 +55,8 @@ func (l *Log) quarantine(seg segment.View, offset, pos, end int64, cause string)
 	name := l.quarantineName(offset, cause)
 	if err := l.writeQuarantine(name, func(w io.Writer) error { return seg.CopyBytes(admitted{l, w}, pos, end) }); err != nil {
 		_ = l.fs().Remove(name) // if this fails, the file expires later
-		l.Logger.Warn().Err(err).Stringer("partition", l.tp).Int64("offset", offset).Int64("bytes", end-pos).Msg("failed to save bytes in quarantine")
+		l.Logger.Warn().Err(err).Stringer("partition", l.tp).Int64("offset", offset).Int64("bytes", end-pos).
+			Msg("failed to save bytes in quarantine; the truncated or corrupt records are removed without a copy")
 	}
 }
 

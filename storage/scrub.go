@@ -104,7 +104,8 @@ func (c *Scrubber) Step() (bytes int, more bool) {
 		}
 		var err error
 		if bytes, err = c.step(l); err != nil && l.Err() == nil {
-			l.Logger.Warn().Err(err).Stringer("partition", l.tp).Int64("offset", c.offset).Msg("scrubber failed to read the log")
+			l.Logger.Warn().Err(err).Stringer("partition", l.tp).Int64("offset", c.offset).
+				Msg("scrubber failed to read the log; the rest of it is not checked for corruption until the next pass")
 		}
 		if err != nil || c.offset >= c.end {
 			c.enter(nil)

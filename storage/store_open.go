@@ -102,7 +102,8 @@ func (s *Store) load(d *logdir.Dir) (epoch int64, err error) {
 			if err := unlessNoSpace(s.Quarantine(l)); err != nil {
 				return -1, err
 			}
-			l.Logger.Warn().Stringer("partition", l.tp).Str("renamed_to", l.Path()).Msg("unflushed log without a topic id quarantined")
+			l.Logger.Warn().Stringer("partition", l.tp).Str("renamed_to", l.Path()).
+				Msg("unflushed log without a topic id quarantined; its records are not served")
 			continue
 		}
 		digest += l.digest()

@@ -95,7 +95,7 @@ func (h *Handlers) newProducerID(c *server.Ctx, resp *kmsg.InitProducerIDRespons
 	case err == nil:
 		resp.ProducerID, resp.ProducerEpoch = id, 0
 	case code == kerr.RequestTimedOut.Code || code == kerr.UnknownServerError.Code:
-		h.Log.Warn().Err(err).Msg("failed to allocate producer ids from the controller")
+		h.Log.Warn().Err(err).Msg("failed to allocate producer ids from the controller; the producer will retry")
 		resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 	default:
 		resp.ErrorCode = code

@@ -5,7 +5,8 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // DeleteAcls, v1-3. Removes the access control entries that match filters; forwarded to the active controller, which decides.
 //
 // Versions:  1 patterns (KIP-290) · 2 flexible · 3 users by delegation token
-// Errors:    the controller's; SECURITY_DISABLED if it has no authorizer; a filter with an unknown element closes the connection
+// Errors:    those that the controller returns; SECURITY_DISABLED if it has no authorizer; a filter with an unknown element
+// closes the connection
 // Needs:     ALTER on CLUSTER
 // Differs from Kafka: the response is delayed until this broker's own image has the change.
 var deleteACLs = forwarded[kmsg.DeleteACLsRequest](1, 3).changesACLs().needs(kmsg.ACLOperationAlter)

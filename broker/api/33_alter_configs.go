@@ -10,8 +10,8 @@ import (
 // defaults, and forwards the valid resources to the active controller.
 //
 // Versions:  2 flexible
-// Errors:    INVALID_REQUEST (another node's id, a read-only config, an invalid value, a duplicate resource or config), the
-// controller's
+// Errors:    INVALID_REQUEST (another node's id, a read-only config, an invalid value, a duplicate resource or config), and
+// any error that the controller returns
 // Needs:     ALTER_CONFIGS on TOPIC, GROUP or CLUSTER
 // Differs from Kafka: nothing known.
 var alterConfigs = defineRaw(0, 2, OnBroker, (*Handlers).alterConfigs).onControllerListener(decide).forwardable()

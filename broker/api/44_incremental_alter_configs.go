@@ -12,7 +12,8 @@ import (
 //
 // Versions:  1 flexible
 // Errors:    INVALID_REQUEST (another node's id, a read-only config, an invalid value, a duplicate resource or config),
-// INVALID_CONFIG (APPEND or SUBTRACT on a config that is not a list, an unknown logger or level), the controller's
+// INVALID_CONFIG (APPEND or SUBTRACT on a config that is not a list, an unknown logger or level), and any error that the
+// controller returns
 // Needs:     ALTER_CONFIGS on TOPIC, GROUP or CLUSTER
 // Differs from Kafka: the dead-letter configs of a group need permissions on topics too (controller/dead_letters.go).
 var incrementalAlterConfigs = defineRaw(0, 1, OnBroker, (*Handlers).incrementalAlterConfigs).onControllerListener(alterConfigsOnController).forwardable()

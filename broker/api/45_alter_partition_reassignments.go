@@ -6,7 +6,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // controller.
 //
 // Versions:  1 whether the replication factor may change (KIP-860)
-// Errors:    the controller's
+// Errors:    those that the controller returns
 // Needs:     ALTER on CLUSTER
 // Differs from Kafka: nothing known.
 var alterPartitionReassignments = forwarded[kmsg.AlterPartitionAssignmentsRequest](0, 1).needs(kmsg.ACLOperationAlter)

@@ -6,7 +6,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // controller.
 //
 // Versions:  1 validate-only, upgrade type · 2 no results per feature
-// Errors:    the controller's
+// Errors:    those that the controller returns
 // Needs:     ALTER on CLUSTER
 // Differs from Kafka: nothing known.
 var updateFeatures = forwarded[kmsg.UpdateFeaturesRequest](0, 2).needs(kmsg.ACLOperationAlter)

@@ -72,7 +72,8 @@ func (h *Handlers) envelope(ctx context.Context, c *server.Ctx, req kmsg.Request
 	case outer.ErrorCode == kerr.UnsupportedVersion.Code:
 		return nil, errEnvelopeVersion
 	case outer.ErrorCode != 0:
-		h.Log.Warn().Err(kerr.ErrorForCode(outer.ErrorCode)).Str("api", protocol.NameOf(req.Key())).Msg("failed to forward request to the controller")
+		h.Log.Warn().Err(kerr.ErrorForCode(outer.ErrorCode)).Str("api", protocol.NameOf(req.Key())).
+			Msg("failed to forward request to the controller; the client gets UNKNOWN_SERVER_ERROR")
 		return nil, kerr.UnknownServerError
 	case !c.Retain(len(outer.ResponseData)):
 		return nil, net.ErrClosed

@@ -286,7 +286,7 @@ func (f *fetcher) handle(r response, now time.Time) (outOfRange []*fetchedPartit
 				x.failed(now, f.m.o.Backoff)
 				x.waits = true
 				f.m.o.Log.WithLevel(x.levelOf(err)).Err(err).Stringer("partition", x.p.TopicPartition()).Int32("leader", f.key.leader).
-					Int64("offset", known.at.Offset).Msg("failed to replicate records")
+					Int64("offset", known.at.Offset).Msg("failed to replicate records; retrying")
 			}
 		}
 	}
@@ -317,7 +317,7 @@ func (f *fetcher) restart(now time.Time, err error) {
 		return
 	}
 	if f.pause.wait == 0 {
-		f.m.o.Log.Info().Err(err).Int32("leader", f.key.leader).Msg("failed to fetch from leader")
+		f.m.o.Log.Info().Err(err).Int32("leader", f.key.leader).Msg("failed to fetch from leader; retrying")
 	}
 	f.pause.failed(now, f.m.o.Backoff)
 }

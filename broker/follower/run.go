@@ -100,11 +100,11 @@ func (f *fetcher) reset(ctx context.Context, x *fetchedPartition) {
 		}
 		if err == nil {
 			f.m.o.Log.Warn().Stringer("partition", x.p.TopicPartition()).Int64("offset", at.Offset).Int64("leader_start", start).Int64("leader_end", end).
-				Msg("follower's log end offset is out of range on the leader")
+				Msg("follower's log end offset is out of range on the leader; resetting the replica to the leader's offsets")
 			err = x.p.Reset(at, start, end)
 		}
 		if err != nil && ctx.Err() == nil {
-			f.m.o.Log.Warn().Err(err).Stringer("partition", x.p.TopicPartition()).Msg("failed to reset replica to the leader's offsets")
+			f.m.o.Log.Warn().Err(err).Stringer("partition", x.p.TopicPartition()).Msg("failed to reset replica to the leader's offsets; retrying")
 			_ = clock.Sleep(ctx, f.m.o.Clock, f.m.o.Backoff)
 		}
 		f.checkRole(x.p)

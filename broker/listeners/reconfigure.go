@@ -62,7 +62,7 @@ func (s *Set) changeListeners(cfg config.Layers) {
 			err = s.Clients.Add(bound)
 		}
 		if err != nil {
-			s.o.Log.Error().Err(err).Str("listener", l.Name).Msg("failed to open new listener")
+			s.o.Log.Error().Err(err).Str("listener", l.Name).Msg("failed to open new listener; clients cannot connect to it")
 			continue
 		}
 		s.o.Log.Info().Str("listener", l.Name).Str("host", l.Host).Int("port", l.Port).Msg("listener opened")

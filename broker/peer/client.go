@@ -330,7 +330,7 @@ func (l *link) dial(ctx context.Context) (*wire, error) {
 	if err == nil {
 		err = w.authenticate(ctx)
 		if err != nil && !l.denied && !errors.Is(err, context.Canceled) {
-			c.o.Log.Warn().Err(err).Str("address", l.addr).Msg("failed to authenticate to another node")
+			c.o.Log.Warn().Err(err).Str("address", l.addr).Msg("failed to authenticate to another node; no requests can be sent to it")
 		}
 		l.denied = err != nil
 	}

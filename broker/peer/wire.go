@@ -221,7 +221,7 @@ func (w *wire) read() {
 			return
 		}
 		if err := w.deliver(frame); err != nil {
-			w.client.o.Log.Warn().Err(err).Str("peer", w.nc.RemoteAddr().String()).Msg("malformed response")
+			w.client.o.Log.Warn().Err(err).Str("peer", w.nc.RemoteAddr().String()).Msg("malformed response from another node; closing the connection")
 			w.fail(fmt.Errorf("%w: %w", ErrDisconnected, err))
 			return
 		}

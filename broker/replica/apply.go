@@ -183,7 +183,8 @@ func (u *update) remove(p *Partition, why lifecycle.State, err error) {
 func (u *update) unhost(tp protocol.TopicPartition, a lifecycle.Assignment) {
 	u.m.clearAlerts(tp)
 	if _, _, err := u.execute(tp, a, nil, nil); err != nil {
-		u.m.o.Log.Error().Err(err).Stringer("partition", tp).Msg("failed to delete the log of a partition that is not assigned to this broker")
+		u.m.o.Log.Error().Err(err).Stringer("partition", tp).
+			Msg("failed to delete the log of a partition that is not assigned to this broker; its files may still use disk space")
 	}
 }
 
@@ -252,7 +253,7 @@ func (m *Manager) applyRole(p *Partition, reg *metadata.Partition) {
 	} else if r.leader != m.o.NodeID {
 		p.becomeFollower(r)
 	} else if err := p.becomeLeader(r); err != nil {
-		m.o.Log.Error().Err(err).Stringer("partition", p.tp).Msg("failed to become leader")
+		m.o.Log.Error().Err(err).Stringer("partition", p.tp).Msg("failed to become leader; requests for the partition get KAFKA_STORAGE_ERROR")
 		p.stop(kerr.KafkaStorageError)
 	}
 	m.o.Log.Debug().Stringer("partition", p.tp).Int32("leader", reg.Leader).Int32("leader_epoch", reg.LeaderEpoch).Ints32("isr", reg.ISR).Msg("partition state changed")

@@ -70,7 +70,8 @@ func (p *partition) archive(inherited bool) {
 			for _, f := range done {
 				p.m.Counts.LostDeadLetters.Add(f.Len())
 			}
-			p.warn(err).Int64("from", done[0].First).Int64("to", done[len(done)-1].Last).Msg("share group records archived without dead letters")
+			p.warn(err).Int64("from", done[0].First).Int64("to", done[len(done)-1].Last).
+				Msg("share group records archived without dead letters; they are missing from the dead-letter topic")
 		}
 		p.mu.Lock()
 		p.window.Archive(done)

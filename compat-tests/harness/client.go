@@ -263,7 +263,8 @@ func (r Client) CreateTopicOn(name string, brokers ...int32) {
 	Eventually(r.T, Timeout, name+" has its replicas", func() bool { _, isr := r.Partition(name); return len(isr) == len(brokers) })
 }
 
-// Partition returns the leader of a topic's partition, -1 if there is none, and its in-sync replicas.
+// Partition returns the leader and the in-sync replicas of a single-partition topic. The leader is -1 if the partition has no
+// leader or the topic does not exist.
 func (r Client) Partition(topic string) (leader int32, isr []int32) {
 	asked := kmsg.NewMetadataRequestTopic()
 	asked.Topic = &topic

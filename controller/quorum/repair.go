@@ -210,7 +210,7 @@ func (l *loop) replaceable() bool { return l.o.Observer || l.core.marks.Shared }
 func (l *loop) cannotServe(err error) {
 	switch {
 	case !isCorrupt(err):
-		l.o.Log.Error().Err(err).Msg("failed to read the metadata log for another node")
+		l.o.Log.Error().Err(err).Msg("failed to read the metadata log for another node; its fetch fails")
 	case l.repairsFromMemory(err):
 	case l.replaceable():
 		l.inbox.put(&op{kind: opCorrupt, disk: l.disk, cause: err})

@@ -374,7 +374,7 @@ func (l *loop) readSnapshot(p *kmsg.FetchSnapshotResponseTopicPartition, id Snap
 	p.Size = f.size
 	p.Bytes = make([]byte, min(int64(n), f.size-at))
 	if got, err := f.file.ReadAt(p.Bytes, at); err != nil && (!errors.Is(err, io.EOF) || got < len(p.Bytes)) {
-		l.o.Log.Error().Err(err).Msg("failed to read a metadata snapshot for a follower")
+		l.o.Log.Error().Err(err).Msg("failed to read a metadata snapshot for a follower; its fetch fails")
 		p.Bytes = nil
 		return kerr.UnknownServerError.Code
 	}

@@ -37,7 +37,8 @@ func (n *Node) Scrub(ctx context.Context) (below int64, corrupt bool) {
 		return 0, false
 	}
 	if rolled != nil {
-		n.o.Log.Error().Err(rolled).AnErr("corruption", cause).Msg("the metadata log is corrupt, and a new segment cannot be created")
+		n.o.Log.Error().Err(rolled).AnErr("corruption", cause).
+			Msg("the metadata log is corrupt, and a new segment cannot be created; the corruption is not repaired yet")
 		return 0, false
 	}
 	n.o.Log.Warn().Err(cause).Msg(replacingCorrupt)

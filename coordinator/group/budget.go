@@ -108,8 +108,9 @@ func sizeOfRecord(rec record.Record) int64 {
 	return int64(recordBytes + protocol.MemoryOf(rec.Key) + n)
 }
 
-// Admit implements coordinator.Budgeted. It rejects records that cannot be decoded again. It checks the budget only if the
-// current decision has called ChargeTo.
+// Admit implements coordinator.Budgeted. It rejects records that could not be decoded when the partition is next loaded. It
+// also rejects records that exceed the memory budget, but only if the handler that produced them has named a principal to
+// charge, by calling [membership.Partition.ChargeTo].
 func (s *State) Admit(records []coordinator.Record) *kerr.Error {
 	encoded, key := 0, 0
 	for _, r := range records {
@@ -120,7 +121,9 @@ func (s *State) Admit(records []coordinator.Record) *kerr.Error {
 			}
 		}
 	}
-	if !s.Charging || s.Budget.Spare(int64(encoded)*int64(maxExpansion+key/4)) { // the 4 bytes of a share partition cost a key
+	// Skip the exact estimate if even the worst case fits. A share partition is encoded in 4 bytes, but its state in memory
+	// includes a copy of the record key, which adds up to key/4 bytes per encoded byte.
+	if !s.Charging || s.Budget.Spare(int64(encoded)*int64(maxExpansion+key/4)) {
 		return nil
 	}
 	id, code, growth := string(record.GroupOf(records[0].Key)), kerr.GroupMaxSizeReached, int64(0)

@@ -39,7 +39,7 @@ func (p *classicStep) result(asker coordinator.Token, rejected func(code int16) 
 	if p.lossy {
 		out := p.out
 		p.out.Rejected = func(err error) coordinator.Result {
-			p.s.Log.Warn().Err(err).Str("group", p.g.id).Msg("failed to write the metadata of an empty group")
+			p.s.Log.Warn().Err(err).Str("group", p.g.id).Msg("failed to write the metadata of an empty group; a new coordinator would load its former members")
 			kept := coordinator.Result{Timers: out.Timers}
 			for _, r := range out.Replies {
 				if r.Token == asker && rejected != nil {

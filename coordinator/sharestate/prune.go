@@ -24,7 +24,8 @@ func (c *Coordinator) prune(ctx context.Context, partition int32) {
 		return
 	}
 	if err := c.o.Prune(partition, needed); err != nil {
-		c.o.Log.Warn().Err(err).Int32("partition", partition).Msg("failed to prune old records of __share_group_state")
+		c.o.Log.Warn().Err(err).Int32("partition", partition).
+			Msg("failed to prune old records of __share_group_state; they use disk space until a retry succeeds")
 	}
 }
 

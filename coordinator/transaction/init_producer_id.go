@@ -13,7 +13,7 @@ import (
 // aborted; the response is CONCURRENT_TRANSACTIONS until that is done. The API handler has checked the timeout.
 func (c *Coordinator) InitProducerID(ctx context.Context, principal string, req *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
 	if err := c.env.ProducerIDs.Fill(ctx); err != nil {
-		c.env.Log.Warn().Err(err).Msg("failed to allocate producer ids from the controller")
+		c.env.Log.Warn().Err(err).Msg("failed to allocate producer ids from the controller; the producer will retry")
 		return initResponse(req, kerr.CoordinatorLoadInProgress.Code)
 	}
 	reject := func(code int16) *kmsg.InitProducerIDResponse { return initResponse(req, code) }

@@ -137,7 +137,7 @@ func (g *Group) resolveRegexes(now time.Time) coordinator.Result {
 			}
 			p, err := regex.Compile(r.texts[r.At])
 			if err != nil { // written by a later release that accepts it; it matches nothing here
-				g.Partition.Log.Error().Err(err).Str("group", g.ID()).Msg("failed to parse a stored regular expression")
+				g.Partition.Log.Error().Err(err).Str("group", g.ID()).Msg("failed to parse a stored regular expression; it matches no topics")
 				r.At++
 				continue
 			}
@@ -186,7 +186,8 @@ const stringOverhead = 16
 
 // failedResolution ends a resolution whose result cannot be written. A heartbeat starts another one after regexPause.
 func (g *Group) failedResolution(now time.Time, err error) coordinator.Result {
-	g.Partition.Log.Error().Err(err).Str("group", g.ID()).Msg("failed to resolve regular expressions")
+	g.Partition.Log.Error().Err(err).Str("group", g.ID()).
+		Msg("failed to resolve regular expressions; the group keeps its current topics until a retry succeeds")
 	g.Resolution, g.failedAt = nil, now.UnixMilli()
 	return coordinator.Result{}
 }
