@@ -90,6 +90,15 @@ func TestACorruptRangeEndsAtAnUnflushedBatchOfANewLeaderEpoch(t *testing.T) {
 	require.Equal(t, []int64{0, 1}, offsetsOf(l.CorruptRanges()))
 }
 
+func TestCorruptBatchesOnBothSidesOfTheRecoveryPointDoNotTruncateTheLog(t *testing.T) {
+	disk, batches := unflushedLog(t, 3)
+	flipBit(t, disk, firstLog, 23, 7)
+	flipBit(t, disk, firstLog, int64(len(batches[0])+record.HeaderSize+2), 1)
+	l := newTestStore(t, disk).open().log()
+	require.EqualValues(t, 12, l.LogEndOffset())
+	require.Equal(t, []int64{0, 1, 2, 3}, offsetsOf(l.CorruptRanges()))
+}
+
 func TestACorruptBaseOffsetAfterACorruptBatchDoesNotLengthenTheLog(t *testing.T) {
 	for _, i := range []int{3, 4} {
 		disk, batches := unflushedLog(t, 3)

@@ -156,7 +156,7 @@ func (in *inspection) run() error {
 		if in.moved.found && in.moved.pos == pos {
 			reason = reasonMoved
 		}
-		if reason == "" && in.open && in.bad >= 0 && e.base == in.end {
+		if in.bad >= 0 && in.firstUnflushed(e, reason) {
 			size = pos
 			break
 		}
@@ -337,6 +337,11 @@ func (in *inspection) entryAt(pos int64) (e entry, reason string, err error) {
 	return e, reason, nil
 }
 
+// firstUnflushed reports whether e, which entryAt has returned with reason, begins at the recovery point. Recovery checks its CRC.
+func (in *inspection) firstUnflushed(e entry, reason string) bool {
+	return in.open && e.base == in.end && (reason == "" || reason == errChecksum.Error())
+}
+
 // resume returns the position of the next intact batch after the corrupt one at pos, or the end of the file. It first tries
 // claimed, the end position according to the corrupt batch's header.
 func (in *inspection) resume(pos, claimed int64) (int64, error) {
@@ -347,7 +352,7 @@ func (in *inspection) resume(pos, claimed int64) (int64, error) {
 		return claimed, nil
 	}
 	if claimed > pos && claimed < in.v.Size {
-		if e, reason, err := in.entryAt(claimed); err != nil || reason == "" && e.base >= in.next {
+		if e, reason, err := in.entryAt(claimed); err != nil || reason == "" && e.base >= in.next || in.firstUnflushed(e, reason) {
 			next, searchErr := in.search(pos, true)
 			return min(next, claimed), cmp.Or(err, searchErr)
 		}
