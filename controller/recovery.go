@@ -182,8 +182,12 @@ func (c *change) chooseUnclean() int32 {
 		return v.best
 	case c.election == electUnclean && c.s.allReport(c.replicas):
 		return noLeader
-	case v.best == noLeader || v.log.Incomplete:
+	case v.best == noLeader:
 		return v.missing[0]
+	}
+	// A replica that has not reported may be complete, unless it is only being added.
+	if i := slices.IndexFunc(v.missing, func(id int32) bool { return !slices.Contains(c.adding, id) }); v.log.Incomplete && i >= 0 {
+		return v.missing[i]
 	}
 	return v.best
 }
