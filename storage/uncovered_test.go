@@ -266,3 +266,14 @@ func TestTheMarkerThatAKilledStartHasRemovedDoesNotComeBack(t *testing.T) {
 		require.NotContains(t, list(t, s.clean.CrashClone(rand.New(rand.NewPCG(seed, 0))), "/data"), logdir.CleanShutdownName)
 	}
 }
+
+func TestACorruptRecoveryPointCheckpointDoesNotExplainATornSegmentByCompaction(t *testing.T) {
+	s := newSample(t)
+	require.NoError(t, vfs.WriteFile(s.crashed, "/data/"+logdir.CleanerOffsets.Name(), []byte("0\n1\nt 0 0\n"), true))
+	require.NoError(t, vfs.WriteFile(s.crashed, filesWith(t, s.crashed, ".log")[1], s.batches[4], true))
+	require.NoError(t, s.crashed.Remove("/data/t-0/"+manifestName))
+	flipBit(t, s.crashed, "/data/"+logdir.RecoveryPoints.Name(), 4, 3)
+	s.cfg.Compact = true
+	_, l := s.open(t, s.crashed)
+	require.Equal(t, s.batches[4].NextOffset(), l.LogEndOffset())
+}

@@ -52,13 +52,13 @@ func (d *Dir) Scan() (c Contents, err error) {
 	}
 	markerEpoch := c.BrokerEpoch
 	var files [checkpointCount]Offsets
-	var verified [checkpointCount]bool
+	var verified, unreadable [checkpointCount]bool
 	for i := range checkpointCount {
 		files[i], verified[i], err = d.read(i)
 		if _, corrupt := errors.AsType[*segment.CorruptError](err); corrupt && (i == CleanerOffsets || !segment.IsNewer(err)) {
 			d.o.Log.Warn().Err(err).Msg("corrupt checkpoint file ignored; it will be rewritten")
 			d.Changed(i)
-			c.BrokerEpoch = -1
+			c.BrokerEpoch, unreadable[i] = -1, true
 		} else if err != nil {
 			return c, err
 		}
@@ -87,7 +87,7 @@ func (d *Dir) Scan() (c Contents, err error) {
 	maps.Copy(d.saved, files[RecoveryPoints])
 	maps.Copy(d.cleaned, files[CleanerOffsets])
 	maps.Copy(d.losses, files[Losses])
-	c.Gaps = len(d.saved) == 0 && len(d.cleaned) > 0 // the cleaner writes the recovery points before anything else
+	c.Gaps = len(d.saved) == 0 && len(d.cleaned) > 0 && !unreadable[RecoveryPoints] // the cleaner writes the recovery points before anything else
 
 	entries, err := d.o.FS.ReadDir(d.path)
 	if err != nil {
