@@ -622,6 +622,17 @@ func TestTheListOfCorruptSegmentsShowsThatTheFirstOneIsMissing(t *testing.T) {
 	require.Equal(t, missing, offsetsOf(l.CorruptRanges()))
 }
 
+func TestASalvagedBatchKeepsItsLeaderEpochIfTheCacheHasNone(t *testing.T) {
+	s := newSample(t)
+	flipBit(t, s.crashed, firstLog, 0, 6)
+	require.NoError(t, vfs.WriteFile(s.crashed, "/data/t-0/"+epochCheckpointName, encodeEpochs(epochs{{0, 2}, {2, 6}, {4, s.batches[8].BaseOffset()}}), true))
+	b, l := s.open(t, s.crashed)
+	scrub(b.store)
+	p, ok := l.Salvage(l.CorruptRanges()[0])
+	require.True(t, ok)
+	require.Equal(t, []byte(s.batches[0]), p.Batches)
+}
+
 func TestATruncationKeepsTheCorruptRangesBelowIt(t *testing.T) {
 	s := newSample(t)
 	flipBit(t, s.clean, filesWith(t, s.clean, ".log")[0], int64(len(s.batches[0]))+6, 0)

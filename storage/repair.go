@@ -245,8 +245,9 @@ func (l *Log) Salvage(r Range) (p Patch, ok bool) {
 		return p, false
 	}
 	for _, batch := range batches {
-		epoch, _ := v.epochs.at(batch.LastOffset())
-		batch.SetPartitionLeaderEpoch(epoch)
+		if epoch, known := v.epochs.forOffset(batch.LastOffset()); known {
+			batch.SetPartitionLeaderEpoch(epoch)
+		}
 	}
 	return Patch{First: r.First, End: r.End, Batches: b}, true
 }
