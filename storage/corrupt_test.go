@@ -573,7 +573,7 @@ func TestEmptyBatchesOfARepairDoNotContradictTheLeaderEpochOfItsRecords(t *testi
 	require.NoError(t, errors.Join(s.crashed.Remove(filesWith(t, s.crashed, ".log")[1]), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
 	b, l := s.open(t, s.crashed)
 	scrub(b.store)
-	r, kept := l.CorruptRanges()[0], record.Batch(slices.Clone(s.batches[6]))
+	r, kept := l.CorruptRanges()[0], slices.Clone(s.batches[6])
 	kept.SetPartitionLeaderEpoch(3) // of a leader whose other records compaction has removed
 	require.NoError(t, errors.Join(b.store.Repair(l, []Patch{{First: r.First, End: r.End, Batches: kept}}), b.store.Settle(l)))
 	scrub(b.store)
@@ -587,7 +587,7 @@ func TestARepairedBatchOverrulesTheLeaderEpochOfAnEarlierRepairsEmptyBatch(t *te
 	require.NoError(t, errors.Join(s.crashed.Remove(filesWith(t, s.crashed, ".log")[1]), s.crashed.Remove("/data/t-0/"+epochCheckpointName)))
 	b, l := s.open(t, s.crashed)
 	scrub(b.store)
-	r, kept := l.CorruptRanges()[0], record.Batch(slices.Clone(s.batches[6]))
+	r, kept := l.CorruptRanges()[0], slices.Clone(s.batches[6])
 	kept.SetPartitionLeaderEpoch(3)
 	gap := Patch{First: kept.NextOffset(), End: r.End}
 	for _, p := range []Patch{gap, {First: r.First, End: gap.First, Batches: kept}, gap} {
