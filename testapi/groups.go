@@ -125,7 +125,7 @@ func (c *Control) lag(name string, topics []string) string {
 		topics = slices.DeleteFunc(group.TopicsRead(committed, claims), func(topic string) bool { return img.Topics.ByName(topic) == nil })
 	}
 	if len(topics) == 0 {
-		return fmt.Sprintf("group %s subscribes to no existing topic and has committed no offset", name)
+		return fmt.Sprintf("group %s does not exist, or it subscribes to no existing topic and has committed no offset", name)
 	}
 	for _, topic := range topics {
 		known := img.Topics.ByName(topic)

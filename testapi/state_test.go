@@ -62,7 +62,7 @@ func TestAWaitForLagZeroEndsWithTheLastCommit(t *testing.T) {
 		lag := func() string {
 			return r.rejected(http.StatusGatewayTimeout, "waitGroupCaughtUp", `{"group":"billing","timeoutMs":1}`)
 		}
-		require.Equal(t, "group billing subscribes to no existing topic and has committed no offset", lag())
+		require.Equal(t, "group billing does not exist, or it subscribes to no existing topic and has committed no offset", lag())
 		r.write("orders", "1", "2", "3")
 		c := r.client(kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("billing"), kgo.DisableAutoCommit())
 		defer c.Close()
