@@ -194,3 +194,28 @@ func TestAMovedBatchIsNoticedWhenTheSegmentAfterItIsMissing(t *testing.T) {
 	g.l = g.log()
 	require.Equal(t, []int64{40}, g.unreadable())
 }
+
+// Batch 22 to 23 at offset 20 would give the same digest as batch 21 does there.
+func TestOnlyABatchThatFitsBetweenItsNeighborsCountsAsMoved(t *testing.T) {
+	g := &gappy{disk: vfs.NewMem()}
+	g.testStore = newTestStore(t, g.disk)
+	g.cfg.Compact, g.cfg.RetentionMs = true, -1
+	g.l = g.open().log()
+	for _, span := range [][2]int{{0, 1}, {21, 1}, {22, 2}} {
+		w := record.NewBuilder(record.NewOptions())
+		for range span[1] {
+			w.Add(10, []byte("k"), []byte("v"))
+		}
+		b, err := w.Build()
+		require.NoError(t, err)
+		b.SetBaseOffset(int64(span[0]))
+		b.SetPartitionLeaderEpoch(0)
+		_, err = g.l.AppendAsFollower(b)
+		require.NoError(t, err)
+		g.batches = append(g.batches, b)
+	}
+	require.NoError(t, errors.Join(g.l.Roll(), g.store.FlushDirty()))
+	g.move(21, 20)
+	g.restart(true)
+	require.Equal(t, []int64{21}, g.unreadable())
+}

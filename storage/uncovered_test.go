@@ -277,3 +277,13 @@ func TestACorruptRecoveryPointCheckpointDoesNotExplainATornSegmentByCompaction(t
 	_, l := s.open(t, s.crashed)
 	require.Equal(t, s.batches[4].NextOffset(), l.LogEndOffset())
 }
+
+func TestTwoFlippedBaseOffsetsAreNotTakenForOverlappingSegments(t *testing.T) {
+	s := newSample(t)
+	s.flipInBatch(t, s.clean, 0, 6, 0)
+	s.flipInBatch(t, s.clean, 1, 5, 0)
+	b, l := s.open(t, s.clean)
+	scrub(b.store)
+	require.NoError(t, l.Err())
+	require.NoError(t, s.repair(b, l))
+}

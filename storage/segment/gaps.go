@@ -164,7 +164,7 @@ type movedBatch struct {
 }
 
 // findMoved compares the batches in f with the digest. If they differ, it returns the batch whose base offset explains that with one
-// flipped bit, if there is one.
+// flipped bit, if there is exactly one.
 func (v View) findMoved(f vfs.File) (m movedBatch, differ bool, err error) {
 	g, ok := v.checkableGaps()
 	if !ok {
@@ -174,13 +174,16 @@ func (v View) findMoved(f vfs.File) (m movedBatch, differ bool, err error) {
 	if err != nil || diff == 0 {
 		return m, false, err
 	}
+	before, candidates := v.base, 0
 	err = v.walkBelow(f, g.End, func(base, next, pos int64) {
 		for bit := int64(1); bit <= maxRelative; bit <<= 1 {
 			was := base ^ bit
-			if end := was + next - base; end >= g.From && end <= g.End && g.hashOf(base, next)^g.hashOf(was, end) == diff {
-				m = movedBatch{true, pos, was}
+			if end := was + next - base; was >= before && end >= g.From && end <= g.End && g.hashOf(base, next)^g.hashOf(was, end) == diff {
+				candidates++
+				m = movedBatch{candidates == 1, pos, was}
 			}
 		}
+		before = next
 	})
 	return m, true, err
 }

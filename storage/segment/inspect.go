@@ -170,8 +170,8 @@ func (in *inspection) run() error {
 			}
 		}
 		if reason == "" && e.next > in.end {
-			if !in.open && !in.v.active && e.endPos < size && !foreign && !in.v.Resized() {
-				if after, bad, err := in.entryAt(e.endPos); err == nil && bad == "" && after.base >= e.next {
+			if !in.open && !in.v.active && e.endPos < size && !foreign && !in.v.Resized() && e.next-in.v.base <= maxRelative {
+				if after, bad, err := in.entryAt(e.endPos); err == nil && bad == "" && (after.base == e.next || in.gapsLegal && after.base > e.next) {
 					return &OverlapError{CorruptError{in.v.logName(), pos, fmt.Sprintf("its batches extend into the next segment, "+
 						"which begins at offset %d", in.end)}}
 				}
