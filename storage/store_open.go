@@ -173,7 +173,7 @@ func (l *Log) loadOrFail(was loadState) {
 	l.startEmpty(0)
 	l.recoveryPoint.Store(was.recoveryPoint)
 	l.change(func(v *view) { v.start, v.highWatermark = was.logStart, was.highWatermark })
-	l.Logger.Warn().Err(err).Msg("failed to load log; its files are left unchanged")
+	l.Logger.Warn().Err(err).Msg("failed to load log; its files are left unchanged, and the replica serves neither reads nor writes")
 	if _, corrupt := asCorrupt(err); !corrupt {
 		l.Dir().WriteFailed(err)
 	}

@@ -22,7 +22,8 @@ type stateTopic struct {
 // statePartitionBytes and the group id, which is in the key of its record.
 const statePartitionBytes = 256
 
-// checkShareState returns an error if the client lacks CLUSTER_ACTION on the cluster, or the request exceeds maxStateBytes.
+// checkShareState returns an error if the client lacks CLUSTER_ACTION on the cluster, or if the request names more
+// partitions than fit into the largest response that the client may get.
 func checkShareState(c *server.Ctx, group string, topics []stateTopic) error {
 	if !c.AuthorizedOnCluster(kmsg.ACLOperationClusterAction) {
 		return kerr.ClusterAuthorizationFailed

@@ -22,8 +22,8 @@ type Result struct {
 	Note    string `json:"note"`
 }
 
-// writePage runs all scenarios against side B and writes COMPATIBILITY.md with the results. An unexplained difference is an
-// error, and the page stays as it is.
+// writePage runs all scenarios against the broker under test (-b, by default Dohle), compares its responses with the recorded
+// ones, and writes the results to COMPATIBILITY.md. An unexplained difference is an error, and the page stays as it is.
 func (f *flags) writePage(temp string) error {
 	f.only = ""
 	r, reference, b, err := f.ask(temp)
