@@ -82,7 +82,7 @@ func (l *Log) load(s loadState) error {
 		l.change(func(v *view) { v.epochs = d.epochs }) // batches are checked against them from here on
 		l.loadFaults(files)
 		start := int64(none)
-		switch _, hasEpochs := files[epochCheckpointName]; {
+		switch hasEpochs := files[epochCheckpointName] > 0; {
 		case deleting:
 		case s.knownStart && !s.clean && s.recoveryPoint > s.logStart:
 			start = s.logStart

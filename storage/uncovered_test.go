@@ -287,3 +287,17 @@ func TestTwoFlippedBaseOffsetsAreNotTakenForOverlappingSegments(t *testing.T) {
 	require.NoError(t, l.Err())
 	require.NoError(t, s.repair(b, l))
 }
+
+func TestAMissingFirstSegmentIsNoticedIfNoCheckpointHasReachedTheDisk(t *testing.T) {
+	s := newSample(t)
+	first := strings.TrimSuffix(filesWith(t, s.crashed, ".log")[0], ".log")
+	for _, suffix := range segment.Suffixes {
+		_ = s.crashed.Remove(first + suffix)
+	}
+	for _, name := range append(filesWith(t, s.crashed, manifestName), "/data/"+logdir.RecoveryPoints.Name(), "/data/"+logdir.LogStarts.Name()) {
+		require.NoError(t, s.crashed.Remove(name))
+	}
+	require.NoError(t, vfs.WriteFile(s.crashed, "/data/t-0/"+epochCheckpointName, nil, true))
+	_, l := s.open(t, s.crashed)
+	require.Equal(t, offsetsOf([]Range{{End: s.batches[4].BaseOffset()}}), offsetsOf(l.CorruptRanges()))
+}
