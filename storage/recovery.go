@@ -115,7 +115,8 @@ func (l *Log) load(s loadState) error {
 		l.startEmpty(0)
 		return nil
 	}
-	if len(d.segments) > 1 && slices.Contains(l.knownFaults().segments, d.segments[0].Base()) && d.segments[0].Tail().Size == record.HeaderSize {
+	if len(d.segments) > 1 && slices.Contains(l.knownFaults().segments, d.segments[0].Base()) && d.segments[0].Tail().Size == record.HeaderSize &&
+		(len(d.segments) > 2 || d.segments[1].Tail().Size > 0) { // a single empty segment may be left from a full truncation to a lower offset
 		// A power failure cannot take the first file and leave later ones, so its placeholder is no torn write.
 		s.recoveryPoint = max(s.recoveryPoint, d.segments[1].Base())
 	}

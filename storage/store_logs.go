@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"maps"
 	"path"
@@ -202,8 +203,12 @@ func (s *Store) remove(l *Log, f fate) error {
 	}
 	// On Windows, a directory with open files is moved file by file. partition.metadata moves last, so that after a crash the
 	// remaining files can still be matched to their topic.
-	name := s.retiredPath(d, l.tp, f)
-	switch err := retireDir(s.o.FS, l.Path(), name); {
+	name, err := "", fs.ErrExist
+	for try := 0; try < 100 && errors.Is(err, fs.ErrExist); try++ { // with a fixed seed, each start chooses the same names
+		name = s.retiredPath(d, l.tp, f)
+		err = retireDir(s.o.FS, l.Path(), name)
+	}
+	switch {
 	case vfs.NoSpace(err) && f != fateStray:
 		d.Remove(l.tp)
 		if err := s.removeInPlace(d, l.Path()); err != nil {
