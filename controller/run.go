@@ -163,7 +163,7 @@ func (l *loop) expire(ctx context.Context, now time.Time, id int32, why string) 
 			}
 		}
 	}
-	l.o.Log.Warn().Int("offline", offline).Int("new_leader", moved).Int("under_replicated", fewer).
+	l.o.Log.Warn().Int("partitions_offline", offline).Int("partitions_with_new_leader", moved).Int("partitions_under_replicated", fewer).
 		Msgf("broker %d fenced: %s. Until it returns, its partitions are under-replicated, or offline if they have no other in-sync replica", id, why)
 }
 

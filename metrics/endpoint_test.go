@@ -110,7 +110,7 @@ func TestLostBrokersAndALostQuorumAreReportedOnce(t *testing.T) {
 		require.NoError(t, c.Call(t.Context(), "restart", map[string][]int{"brokers": {2}}, new(struct{})))
 		require.Equal(t, "ok\n", readyLater())
 	})
-	for _, once := range []string{`"offline":1,"new_leader":1,"under_replicated":3,"message":"broker 3 fenced`, "no active controller:", "from here on it is quiet", "has an active controller again"} {
+	for _, once := range []string{`"partitions_offline":1,"partitions_with_new_leader":1,"partitions_under_replicated":3,"message":"broker 3 fenced`, "no active controller:", "from here on it is quiet", "has an active controller again"} {
 		require.Equal(t, 1, strings.Count(log.String(), once), "%s in\n%s", once, &log)
 	}
 }

@@ -24,6 +24,6 @@
 //
 // Goroutines and locks: Coordinator.Run has one loop that sends markers and one goroutine for each request in flight.
 //
-// KIPs: 98, 360 (resuming with an epoch), 447, 588, 664 (tools), 890 (transactions version 2), 939 (only its switch), 1152
-// (patterns), 1228 (version in markers).
+// KIPs: 98, 360 (resuming with an epoch), 447, 588, 664 (tools), 890 (transactions version 2), 939 (two-phase commit: Enable2Pc,
+// but not KeepPreparedTxn), 1152 (patterns), 1228 (version in markers).
 package transaction

@@ -89,9 +89,10 @@ func (a *audit) sum() {
 		}
 		line := a.log.WithLevel(a.level(s.allowed)).Int("more", n).Dur("period", auditPeriod)
 		if s.principal == "" {
-			line.Msgf("Other principals are %s", decisionText(s.allowed))
+			line.Msgf("Requests of further principals were %s; there are too many to log each one", decisionText(s.allowed))
 		} else {
-			line.Msgf("Principal = %s is %s operation = %v", shown(s.principal), decisionText(s.allowed), s.do)
+			line.Msgf("Principal = %s is %s operation = %v in further requests, which were not logged one by one",
+				shown(s.principal), decisionText(s.allowed), s.do)
 		}
 	}
 }

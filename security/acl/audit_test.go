@@ -96,13 +96,13 @@ func TestAClientCannotFloodTheLog(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, clock.Sleep(ctx, clock.Machine, auditPeriod))
 		synctest.Wait()
-		require.Equal(t, []string{fmt.Sprintf("info Principal = User:a is Denied operation = READ %d more", 1000-auditLines)}, lines())
+		require.Equal(t, []string{fmt.Sprintf("info Principal = User:a is Denied operation = READ in further requests, which were not logged one by one %d more", 1000-auditLines)}, lines())
 		for i := range 3 * auditSubjects {
 			ask(fmt.Sprint("User:", i), 1)
 		}
 		require.Len(t, lines(), auditSubjects+auditLines)
 		stop()
 		require.ErrorIs(t, <-ended, context.Canceled)
-		require.Equal(t, []string{fmt.Sprintf("info Other principals are Denied %d more", 2*auditSubjects-auditLines)}, lines(), "the end of the node ends the period")
+		require.Equal(t, []string{fmt.Sprintf("info Requests of further principals were Denied; there are too many to log each one %d more", 2*auditSubjects-auditLines)}, lines(), "the end of the node ends the period")
 	})
 }
