@@ -188,7 +188,7 @@ func (o *segmentOwner) Inspected(seg *segment.Segment, err error) {
 	ranges := seg.Ranges()
 	for _, r := range ranges {
 		l.Logger.Warn().Stringer("partition", l.tp).Str("offsets", r.Offsets()).Str("file", l.file(segment.Name(seg.Base(), segment.LogSuffix))).
-			Int64("position", r.Pos).Str("reason", r.Reason).Msg("corrupt records detected; they cannot be read from this replica until they are repaired")
+			Int64("position", r.Pos).Str("reason", r.Reason).Msg("corrupt records detected; they cannot be read from this replica until the broker has copied them from another one")
 	}
 	l.changeFaults(func(f *faults) {
 		f.segments = slices.DeleteFunc(f.segments, func(base int64) bool { return base == seg.Base() })
@@ -430,7 +430,7 @@ func (l *Log) markMissing(files map[string]int64, m *manifest, bases []int64) er
 		}
 		files[name], l.unsynced = int64(len(content)), entriesChanged
 		l.Logger.Warn().Stringer("partition", l.tp).Str("file", l.file(name)).
-			Msg("log segment is missing; its records cannot be read from this replica until they are repaired")
+			Msg("log segment is missing; its records cannot be read from this replica until the broker has copied them from another one")
 	}
 	return nil
 }

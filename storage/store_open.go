@@ -103,7 +103,8 @@ func (s *Store) load(d *logdir.Dir) (epoch int64, err error) {
 				return -1, err
 			}
 			l.Logger.Warn().Stringer("partition", l.tp).Str("renamed_to", l.Path()).
-				Msg("unflushed log without a topic id quarantined; its records are not served")
+				Msg("unflushed log without a topic id quarantined, because it may belong to a deleted topic; " +
+					"delete its directory when you no longer need its records")
 			continue
 		}
 		digest += l.digest()

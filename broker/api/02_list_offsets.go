@@ -15,11 +15,12 @@ import (
 // offset.
 //
 // Versions:  2 isolation level · 4 leader epoch (KIP-320) · 5 OFFSET_NOT_AVAILABLE (KIP-207) · 6 flexible ·
-// 7 timestamp -3 (KIP-734) · 8 -4 (KIP-405) · 9 -5 (KIP-1005) · 10 timeout · 11 -6 (KIP-1023)
+// 7 MAX_TIMESTAMP (KIP-734) · 8 EARLIEST_LOCAL (KIP-405) · 9 LATEST_TIERED (KIP-1005) · 10 timeout ·
+// 11 EARLIEST_PENDING_UPLOAD (KIP-1023)
 // Errors:    UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH,
 // OFFSET_NOT_AVAILABLE (LEADER_NOT_AVAILABLE below v5), UNSUPPORTED_VERSION, INVALID_REQUEST, KAFKA_STORAGE_ERROR
 // Needs:     DESCRIBE on TOPIC
-// Differs from Kafka: nothing known. There is no tiered storage: -5 and -6 find nothing.
+// Differs from Kafka: nothing known. There is no tiered storage: LATEST_TIERED and EARLIEST_PENDING_UPLOAD find no offset.
 var listOffsets = define(1, 11, OnBroker, (*Handlers).listOffsets)
 
 // timestampSince maps a negated special timestamp (1 for -1, and so on) to the first request version that supports it.

@@ -124,8 +124,8 @@ func (c *configuration) sizeRepartitions() error {
 			c.fixed[topic.Name] = c.decided[topic.Name] != 0
 		}
 	}
-	// There may be as many rounds as subtopologies, so a round must not iterate over the topics of a subtopology whose input
-	// size is still unknown.
+	// A writer is a subtopology whose repartition sink topics do not all have a partition count yet. The loop below passes over the
+	// writers up to once per subtopology. Each remembers its largest input, because rescanning its topics would take quadratic time.
 	type writer struct {
 		most  int32    // partitions of its largest input; 0 while none is known
 		sinks []string // repartition topics that it writes and that are not processed yet
