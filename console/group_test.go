@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -62,6 +63,9 @@ func TestGroupsOfTheConsumerProtocolAreShownToo(t *testing.T) {
 	for len(r.brokers[0].Groups().Claims("billing")) == 0 || len(r.brokers[0].Groups().Claims("billing")[0].Partitions) == 0 {
 		resp, err := join.RequestWith(t.Context(), client)
 		require.NoError(t, err)
+		if kerr.IsRetriable(kerr.ErrorForCode(resp.ErrorCode)) { // the coordinator is still loading
+			continue
+		}
 		require.Zero(t, resp.ErrorCode)
 		join.MemberEpoch = resp.MemberEpoch
 		join.SubscribedTopicNames, join.Topics = nil, nil
